@@ -31,6 +31,9 @@ internal sealed class BuildKinds(SiloStates states, GrainTypeResolver grainTypes
     /// <summary>What this silo keeps in the store.</summary>
     public DeclaredKind[] Own => field ??= [.. Hosted.Where(IsInStore).Distinct()];
 
+    /// <summary>The grain classes of this build, including those that this silo is told not to host.</summary>
+    public IEnumerable<Type> Classes => hosted.Value.Classes.Concat(UnhostedClasses);
+
     private IEnumerable<Type> UnhostedClasses => manifest.Value.InterfaceImplementations
         .Where(type => !type.IsAbstract && type.IsAssignableTo(typeof(IGrain)))
         .Except(hosted.Value.Classes);
@@ -38,6 +41,9 @@ internal sealed class BuildKinds(SiloStates states, GrainTypeResolver grainTypes
     private IEnumerable<string> JournalProviders => otherProviders
         .Where(provider => provider.Name.StartsWith(ElsewhereRow.Journals, StringComparison.Ordinal))
         .Select(provider => provider.Name[ElsewhereRow.Journals.Length..]);
+
+    /// <summary>The type of a grain class, as a part of a key.</summary>
+    public string PartOf(Type grain) => ProviderKeys.Part(grainTypes.GetGrainType(grain).AsSpan());
 
     private IEnumerable<DeclaredKind> KindsOf(Type grain)
     {

@@ -6,8 +6,8 @@ namespace Orleans.Raft.Server;
 /// Stores this build's types and kinds of data, with which later builds are compared. A silo waits for that before it
 /// first writes a state, a reminder or an event, so its build is known however early it is killed. Thread-safe.
 /// </summary>
-internal sealed class BuildRecord(
-    ProviderRuntime runtime, Late<ISiloVerdict> verdict, Late<ITypeCheck> types, Late<DeclaredKinds> kinds)
+internal sealed class BuildRecord(ProviderRuntime runtime, Late<ISiloVerdict> verdict, Late<ITypeCheck> types,
+    Late<DeclaredKinds> kinds, Late<AtomicTypes> atomic)
 {
     private readonly OnceEach<bool> _storing = new(runtime);
     private volatile bool _isStored;
@@ -25,6 +25,7 @@ internal sealed class BuildRecord(
         if (verdict.OrNull is { } silo) await silo.RequireAcceptedAsync(default);
         if (types.OrNull is { } check) await check.RecordAsync(default);
         await kinds.Value.RecordAsync(default);
+        if (atomic.OrNull is { } targets) await targets.RecordAsync(default);
         _isStored = true;
     }
 }

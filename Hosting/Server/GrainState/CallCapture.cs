@@ -3,6 +3,7 @@ using System.Reflection;
 using Orleans.CodeGeneration;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.States;
 using Orleans.Serialization;
 using Orleans.Serialization.Cloning;
 using Orleans.Serialization.Invocation;
@@ -23,7 +24,7 @@ internal sealed record OutgoingCall(StagedCall Call, Type[] Types)
 /// is sent, and no call filter runs. Thread-safe.
 /// </summary>
 internal sealed class CallCapture(Serializer serializer, CodecProvider codecs, CopyContextPool copies,
-    Late<IGrainReferenceRuntime> orleans, IServiceProvider services) : IGrainReferenceRuntime
+    GrainClasses classes, Late<IGrainReferenceRuntime> orleans, IServiceProvider services) : IGrainReferenceRuntime
 {
     private const int MaxCallBytes = 256 << 10;
 
@@ -32,6 +33,7 @@ internal sealed class CallCapture(Serializer serializer, CodecProvider codecs, C
     private static List<(GrainId Target, IInvokable Request)>? s_requests;
 
     private readonly ConcurrentDictionary<(Type, GrainType, GrainInterfaceType), Func<IdSpan, object>> _makers = [];
+    private readonly ConcurrentDictionary<GrainType, Type?> _classes = [];
 
     /// <summary>The types that the comparison of builds must know for a request.</summary>
     public static Type[] TypesOf(IInvokable request) =>
@@ -56,6 +58,9 @@ internal sealed class CallCapture(Serializer serializer, CodecProvider codecs, C
         }
         string method = $"{request.GetInterfaceType().Name}.{request.GetMethodName()}";
         if (request is not AtomicRequest) throw Refuse($"{method} has no [Atomic], so it could take effect twice.");
+        Type? hosted = _classes.GetOrAdd(called.Type, static (type, classes) => classes.Find(type), classes);
+        if (hosted?.IsAssignableTo(request.GetInterfaceType()) == false)
+            throw Refuse($"The target is a {hosted}, which lacks {method}.");
         Type[] types = TypesOf(request);
         if (Array.Exists(types, type => type.FullName == "Orleans.GrainCancellationToken"))
             throw Refuse($"{method} takes a GrainCancellationToken, which cannot be stored.");

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.KeyValue;
@@ -11,9 +12,12 @@ namespace Orleans.Raft.Server;
 /// This reads the calls themselves, so a method may go once none waits for it. The classes of their arguments are
 /// compared like those of events.
 /// </remarks>
-internal sealed partial class CallCheck(
-    SiloStates states, SiloCalls calls, GrainClasses classes, DeclaredKinds kinds, ILogger<CallCheck> logger)
+internal sealed partial class CallCheck(SiloStates states, SiloCalls calls, GrainClasses classes, AtomicTypes types,
+    ILogger<CallCheck> logger, IConfiguration? configuration = null)
 {
+    /// <summary>The value of <c>AcceptChanges</c> that lets the build start. The calls then keep waiting.</summary>
+    public const string Acceptance = "staged-calls";
+
     /// <summary>A large backlog must not delay the start for long.</summary>
     private const int MaxCalls = 100_000;
 
@@ -22,6 +26,7 @@ internal sealed partial class CallCheck(
     /// <exception cref="OrleansConfigurationException">The build could not run some call.</exception>
     public async Task CheckStartAsync(CancellationToken token)
     {
+        if (TypeComparison.ReadAccepted(configuration).Contains(Acceptance)) return;
         try
         {
             string[] problems = await FindProblemsAsync(token).Distinct().Take(MaxProblems).ToArrayAsync(token);
@@ -30,12 +35,21 @@ internal sealed partial class CallCheck(
                 $"Staged calls wait that this build could not run. {string.Join(' ', problems)} Keep the method and "
                 + "its class until 'kv calls' and 'kv calls dead' show no such call. To rename a method, give it its "
                 + "[Alias] in both builds. To delete the calls instead, run 'kv calls give-up' or 'kv calls discard' "
-                + "while the earlier build runs.");
+                + $"while the earlier build runs, or start once with {TypeComparison.Setting}={Acceptance}.");
         }
         catch (KeyValueException failure)
         {
             LogNotChecked(logger, failure.Message);
         }
+    }
+
+    /// <summary>Says why this build could not run a call, or the report of its refusal.</summary>
+    /// <param name="removed">From <see cref="AtomicTypes.FindRemoved"/>.</param>
+    public IEnumerable<(string Method, string Problem)> FindProblems(StagedCall call, HashSet<string> removed)
+    {
+        if (FindProblem(call.Target, call.Body, removed) is { } problem) yield return (call.Body.Method, problem);
+        if (call.IfRefused is { } report && FindProblem(call.Sender, report, removed) is { } ofReport)
+            yield return (report.Method, ofReport);
     }
 
     private async IAsyncEnumerable<string> FindProblemsAsync([EnumeratorCancellation] CancellationToken token)
@@ -44,26 +58,14 @@ internal sealed partial class CallCheck(
         var search = new CallSearch(store, calls.Keys, Consistency.Linearizable);
         IAsyncEnumerable<StagedCall> waiting = search.ListAsync(token).Select(one => one.Call).Take(MaxCalls);
         IAsyncEnumerable<StagedCall> dead = new DeadCalls(store, calls.Keys, states.Runtime).ListAsync(token)
-            .Select(letter => letter.Call).Take(MaxCalls);
+            .Where(letter => letter.DamagedId is null).Select(letter => letter.Call).Take(MaxCalls);
         HashSet<string>? removed = null;
         await foreach (StagedCall call in waiting.Concat(dead))
         {
-            removed ??= await FindRemovedTypesAsync(token);
-            if (FindProblem(call.Target, call.Body, removed) is { } problem) yield return problem;
-            if (call.IfRefused is { } report && FindProblem(call.Sender, report, removed) is { } ofReport)
-                yield return ofReport;
+            removed ??= types.FindRemoved(await types.ReadAsync(token));
+            foreach ((_, string problem) in FindProblems(call, removed)) yield return problem;
         }
     }
-
-    /// <summary>
-    /// The grain types with data that an earlier build of this application had. Any other type that this silo lacks may
-    /// belong to another application of the cluster.
-    /// </summary>
-    private async Task<HashSet<string>> FindRemovedTypesAsync(CancellationToken token) =>
-    [
-        .. (await kinds.ReadAsync(Consistency.Linearizable, token)).Select(recorded => recorded.Kind.Kind.Type)
-            .Except(kinds.All.Select(declared => declared.Kind.Type)),
-    ];
 
     private string? FindProblem(GrainName grain, CallBody body, HashSet<string> removed)
     {

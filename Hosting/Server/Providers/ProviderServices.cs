@@ -106,7 +106,7 @@ internal static class ProviderServices
         services.AddSingleton(OrleansTie.CheckOf(StateBridges.Ties));
         AtomicClasses.AddTo(services);
         services.AddSingleton<CallCapture>().AddSingleton<SiloCalls>().AddSingleton<CallCheck>();
-        services.AddJob<StagedCallJob>();
+        services.AddSingleton<AtomicTypes>().AddJob<StagedCallJob>();
         services.AddKeyedTransient<IGrainExtension, StagedCallTarget>(typeof(IStagedCallTarget));
     }
 

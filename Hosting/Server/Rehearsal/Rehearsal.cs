@@ -33,9 +33,14 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
         RehearsalSettings settings, TextWriter report, TextWriter progress)
     {
         using var shared = new SharedRows(services.GetCluster().ServiceId);
-        long rows = await VisitAsync(read(), done => $"Read {Findings.Number(done)} rows.", progress, (key, value) =>
+        var findings = new Findings(settings);
+        IRehearsedFamilies[] families = [.. ListFamilies(shared, findings)];
+        long rows = await VisitAsync(read(), done => $"Read {Findings.Number(done)} rows.", progress, row =>
         {
-            shared.Take(key, value);
+            if (row.Family != ColumnFamily.Default) return default;
+            string key = ProviderKeys.Describe(row.Key);
+            shared.Take(key, row.Value);
+            foreach (IRehearsedFamilies one in families) one.Learn(key, row.Value);
             return default;
         });
         shared.RequireOwnService();
@@ -45,15 +50,26 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
         // A warning may quote a stored value.
         (json.Codecs.Names.Rehearsed, json.Codecs.Log.IsOff) = (shared.Classes, !settings.ShowsValues);
         TypeComparison comparison = Compare(json.Codecs, shared);
-        var findings = new Findings(settings);
         using var trials = new StateTrials(runtime, grains, json, services.GetServices<StateRules>(), shared, findings);
         IRehearsedRows[] providers = [ActivatorUtilities.CreateInstance<GrainStateRows>(services, trials),
             .. services.GetServices<RehearsedRows>().Select(make => make(trials))];
-        await VisitAsync(read(), done => $"Checked {100 * done / rows} % of the rows.", progress, (key, value) =>
-            Array.Find(providers, provider => provider.Takes(key))?.CheckAsync(key, value) ?? trials.Skip(key));
+        await VisitAsync(read(), done => $"Checked {100 * done / rows} % of the rows.", progress, row =>
+        {
+            if (Array.Find(families, one => one.Takes(row)) is { } taker) return taker.CheckAsync(row);
+            if (row.Family != ColumnFamily.Default) return default;
+            string key = ProviderKeys.Describe(row.Key);
+            return Array.Find(providers, one => one.Takes(key))?.CheckAsync(key, row.Value) ?? trials.Skip(key);
+        });
         await trials.FinishAsync();
         findings.Changes = comparison.FindChanges();
         return findings.Print(report, TypeComparison.ReadAccepted(services.GetService<IConfiguration>()));
+    }
+
+    /// <summary>A silo without a grain storage in the store has none.</summary>
+    private IEnumerable<IRehearsedFamilies> ListFamilies(SharedRows shared, Findings findings)
+    {
+        if (services.GetService<CallCheck>() is not { } calls) yield break;
+        yield return new WaitingCallRows(shared.Service, calls, services.GetRequiredService<AtomicTypes>(), findings);
     }
 
     private TypeComparison Compare(StateCodecs codecs, SharedRows shared)
@@ -69,15 +85,14 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
     /// <summary>Visits the rows of the providers.</summary>
     /// <returns>The number of all rows.</returns>
     private async Task<long> VisitAsync(IAsyncEnumerable<ArraySegment<BackupRow>> pages, Func<long, string> describe,
-        TextWriter progress, Func<string, ReadOnlyMemory<byte>, ValueTask> visit)
+        TextWriter progress, Func<BackupRow, ValueTask> visit)
     {
         (long done, DateTimeOffset due, byte[] root) =
             (0, runtime.Now + ProgressPeriod, ProviderKeys.Encode(ProviderKeys.Root));
         await foreach (ArraySegment<BackupRow> page in pages)
         {
             foreach (BackupRow row in page)
-                if (row.Family == ColumnFamily.Default && row.Key.Span.StartsWith(root))
-                    await visit(ProviderKeys.Describe(row.Key), row.Value);
+                if (row.Key.Span.StartsWith(root)) await visit(row);
             done += page.Count;
             if (runtime.Now < due) continue;
             await progress.WriteLineAsync(describe(done));

@@ -11,6 +11,7 @@ internal enum FindingKind
     Duplicate,
     RuleFails,
     Orphaned,
+    Unrunnable,
 
     /// <summary>Is listed, but fails no rehearsal.</summary>
     Renamed,

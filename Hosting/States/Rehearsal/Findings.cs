@@ -5,7 +5,7 @@ using Orleans.Raft.Extensions;
 namespace Orleans.Raft.States;
 
 /// <summary>A stored object.</summary>
-/// <param name="Unit">"state", "event" or "snapshot".</param>
+/// <param name="Unit">Such as "state", "event" or "call".</param>
 /// <param name="Type">The grain's type, as a part of a key. So is <paramref name="Key"/>.</param>
 internal readonly record struct Subject(string Unit, string Type, string Key)
 {
@@ -39,7 +39,7 @@ internal sealed class Findings(RehearsalSettings settings)
     /// <summary>Counts one object, and each of its findings once.</summary>
     public void Add(Subject subject, List<Finding> found)
     {
-        _checked[subject.Unit]++;
+        _checked[subject.Unit] = _checked.GetValueOrDefault(subject.Unit) + 1;
         if (found is []) return;
         foreach (Finding finding in found.Select(WithKey).DistinctBy(one => (one.Kind, one.Name, one.Detail)))
             Note(subject, finding);
@@ -139,6 +139,7 @@ internal sealed class Findings(RehearsalSettings settings)
         FindingKind.Changed => "changes its value",
         FindingKind.Duplicate => "is a unique index, but has the same value",
         FindingKind.RuleFails => "throws",
+        FindingKind.Unrunnable => "cannot be run by this build",
         _ => "is read by no grain class of this build",
     };
 

@@ -332,6 +332,8 @@ public sealed class StagedCallTests(AtomicCluster cluster)
             Refuse("exactly one call", () => own.StageCall(_target, other => kept = other));
             Refuse("exactly one call", () => own.StageCall(_target, other => Task.WhenAll(other.Add(1), other.Add(1))));
             Refuse("grain reference", () => own.StageCall(own, self => self.Add(1)));
+            IStockGrain ofOtherClass = cluster.Client.GetGrain<IStockGrain>(_target.GetGrainId());
+            Refuse("lacks IStockGrain.Take", () => own.StageCall(ofOtherClass, other => other.Take("")));
             Refuse("can be stored", () => own.StageCall(_target, other => other.Note([new('x', 300_000)], default)));
             Refuse("no grain interface", () =>
                 own.StageCall(_target, other => other.Add(1), (IStockGrain self) => self.Take("")));

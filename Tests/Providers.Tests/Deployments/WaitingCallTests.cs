@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Extensions;
@@ -29,12 +31,17 @@ public sealed class WaitingCallTests : IAsyncLifetime
         TypeHistories histories = _cluster.Silo.GetRequiredService<TypeRecorder>().Histories;
         using (SharedRows stored = await histories.ReadAllAsync(default))
             Assert.Contains(stored.DescribedTypes, row => row is { Format: StoredFormat.Binary, Type: "parcel-label" });
+        IStockGrain withoutState = _cluster.Grains.GetGrain<IStockGrain>("a");
+        await PutLetterAsync(new(new("t", "k"), SiloCalls.NameOf(withoutState.GetGrainId()), new("I.Take", [])));
         // If the refused silo had joined the store, the first one would lack a majority after its restart.
         Action<ISiloBuilder> without = Build(isOpen: true) + (silo => silo.Services
             .PostConfigure<OrleansRaftSiloOptions>(options => options.StoresData = false)
-            .PostConfigure<TypeManifestOptions>(types => types.InterfaceImplementations.Remove(typeof(ParcelGrain))));
+            .PostConfigure<TypeManifestOptions>(types => types.InterfaceImplementations
+                .ExceptWith([typeof(ParcelGrain), typeof(StockGrain)])));
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => _cluster.AddSiloAsync(without));
         Assert.Contains("no grain class of the type 'parcel', for IParcelGrain.Label", refusal.Message);
+        Assert.Contains("no grain class of the type 'stock', for I.Take", refusal.Message);
+        Assert.Equal("(1 dead letters deleted)", await _cluster.RunAsync("calls discard all"));
 
         await _cluster.DeployAsync(Build(isOpen: true));
         await Wait.UntilAsync(async () => await _cluster.RunAsync("calls") == "(0 waiting calls)");
@@ -58,18 +65,27 @@ public sealed class WaitingCallTests : IAsyncLifetime
         Assert.Contains("cannot read the staged call of I.Gone", await CheckAsync(new(parcel, parcel, gone)));
         Assert.Contains("I.Plain has no [Atomic]", await CheckAsync(new(parcel, parcel, good) { IfRefused = plain }));
         Assert.Contains("lacks IStockGrain.Take", await CheckAsync(new(parcel, parcel, ofOtherClass)));
+        IConfiguration accepting = new ConfigurationBuilder()
+            .AddCommandLine([$"--{TypeComparison.Setting}={CallCheck.Acceptance}"]).Build();
+        await ActivatorUtilities.CreateInstance<CallCheck>(silo, accepting).CheckStartAsync(default);
 
         CallBody Capture<T>(T target, Func<T, Task> call) =>
             silo.GetRequiredService<CallCapture>().Capture(Parcel.GetGrainId(), target, call).Call.Body;
 
         async Task<string?> CheckAsync(StagedCall call)
         {
-            byte[] key = ProviderKeys.Encode(silo.GetRequiredService<SiloCalls>().Keys.DeadLetters + "only");
-            call = call with { StagedAt = DateTimeOffset.UnixEpoch };
-            await silo.GetStore().PutAsync(key, new DeadCall(call, call.StagedAt, new("E", "why")).Encode());
+            await PutLetterAsync(call);
             Task check = silo.GetRequiredService<CallCheck>().CheckStartAsync(default);
             return (await Record.ExceptionAsync(() => check))?.Message;
         }
+    }
+
+    /// <summary>Replaces the letter of an earlier call.</summary>
+    private Task PutLetterAsync(StagedCall call)
+    {
+        byte[] key = ProviderKeys.Encode(_cluster.Silo.GetRequiredService<SiloCalls>().Keys.DeadLetters + call.Id);
+        call = call with { StagedAt = DateTimeOffset.UnixEpoch };
+        return _cluster.Silo.GetStore().PutAsync(key, new DeadCall(call, call.StagedAt, new("E", "why")).Encode());
     }
 
     private static Action<ISiloBuilder> Build(bool isOpen) => silo =>
@@ -90,7 +106,11 @@ internal static class Parcels
 }
 
 /// <summary>While the desk is closed, the label "fragile" meets an outage.</summary>
-public sealed record ParcelDesk(bool IsOpen);
+public sealed record ParcelDesk(bool IsOpen)
+{
+    /// <summary>The id of the call that has brought each label.</summary>
+    public ConcurrentDictionary<string, string?> CallIds { get; } = [];
+}
 
 [GenerateSerializer, Alias("parcel-label")]
 public sealed record ParcelLabel([property: Id(0)] string Text);
@@ -127,6 +147,7 @@ public sealed class ParcelGrain(
     public Task Label(ParcelLabel label)
     {
         labels.State.Add(label.Text);
+        desk.CallIds[label.Text] = AtomicCall.Id;
         return desk.IsOpen || label.Text != "fragile" ? Task.CompletedTask : throw new TimeoutException();
     }
 

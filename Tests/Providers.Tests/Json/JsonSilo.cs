@@ -78,7 +78,7 @@ internal sealed class JsonSilo : IKeyedServiceProvider, ILogger<StateJsonLog>
         : serviceType == typeof(ITypeCheck) ? NewTypeCheck(roots: null)
         : serviceType == typeof(StateCodecs) ? Codecs
         : serviceType == typeof(TypeRecorder) ? ProviderServices.NewRecorder(this)
-        : serviceType == typeof(BuildRecord) ? new BuildRecord(Runtime, new(this), new(this), new(this))
+        : serviceType == typeof(BuildRecord) ? new BuildRecord(Runtime, new(this), new(this), new(this), new(this))
         : serviceType == typeof(IConfiguration) ? Settings
         : _silo.GetService(serviceType);
 

@@ -25,6 +25,7 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
     private static readonly StateKind Accounts = new(Service, "Default", "rehearsed", "account");
 
     private readonly SortedDictionary<string, byte[]> _rows = new(StringComparer.Ordinal);
+    private readonly List<BackupRow> _otherFamilies = [];
 
     [Fact]
     public async Task A_changed_class_is_reported_by_member_without_its_values()
@@ -240,6 +241,33 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
     }
 
     [Fact]
+    public async Task A_staged_call_that_the_build_could_not_run_is_a_finding()
+    {
+        IParcelGrain parcel = build.Services.GetRequiredService<IGrainFactory>()
+            .GetGrain<IParcelGrain>(GrainId.Create("parcel", "a"));
+        StagedCall good = build.Services.GetRequiredService<CallCapture>()
+            .Capture(parcel.GetGrainId(), parcel, other => other.Label(new("a"))).Call
+            with { StagedAt = DateTimeOffset.UnixEpoch };
+        AddWaiting(good);
+        AddWaiting(good with { Target = new("removed", "a"), Body = good.Body with { Method = "I.Removed" } });
+        Assert.Contains("0 snapshots, 2 calls.", await RehearseAsync(passes: true));
+
+        _rows[build.Services.GetRequiredService<AtomicTypes>().Prefix + "removed"] = [];
+        _rows[new CallKeys(Service).DeadLetters + "a"] =
+            new DeadCall(good with { Body = new("I.Gone", [1, 2]) }, good.StagedAt, new("E", "why")).Encode();
+
+        string report = await RehearseAsync(passes: false);
+        Assert.Contains("FINDING  I.Gone: cannot be run by this build in 1 call, such as parcel/a", report);
+        Assert.Contains("FINDING  I.Removed: cannot be run by this build in 1 call, such as removed/a", report);
+
+        void AddWaiting(StagedCall call)
+        {
+            byte[] key = CallKeys.Of(CallKeys.LineOf(CallKeys.OutboxOf(new(Accounts, "a")), call), number: 1);
+            _otherFamilies.Add(new BackupRow(CallKeys.Family, key, call.Encode(), 1, 0));
+        }
+    }
+
+    [Fact]
     public async Task A_backup_of_another_service_does_not_pass()
     {
         _rows[new StateAddress(Accounts with { Service = "other" }, "a").Path] = RecordHead.Inline("{}"u8, 0);
@@ -293,8 +321,9 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
 
     private async Task<string> RehearseAsync(bool passes, RehearsalSettings? settings = null, Build? own = null)
     {
-        ArraySegment<BackupRow>[] pages =
-            [.. _rows.Select(row => new BackupRow(default, ProviderKeys.Encode(row.Key), row.Value, 1, 0)).Chunk(100)];
+        ArraySegment<BackupRow>[] pages = [.. _rows
+            .Select(row => new BackupRow(default, ProviderKeys.Encode(row.Key), row.Value, 1, 0))
+            .Concat(_otherFamilies).Chunk(100)];
         using var report = new StringWriter { NewLine = "\n" };
         bool hasPassed = await ActivatorUtilities
             .CreateInstance<Rehearsal>((own ?? build).Services, ProviderRuntime.System)
