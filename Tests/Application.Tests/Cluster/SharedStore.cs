@@ -19,6 +19,9 @@ internal sealed class SharedStore(ClosedSilos silos)
 
     private IClusterAdministration Administration => silos.Silo.Get<IClusterAdministration>();
 
+    private IEnumerable<StoreNode> Nodes =>
+        silos.AllSilos.SelectMany(silo => silo.Get<SiloNodes>().Hosted).Select(one => one.Store!);
+
     /// <summary>Runs work beside that of other applications.</summary>
     public Task ShareAsync(Func<Task> work) => TakeAsync(places: 1, work);
 
@@ -51,14 +54,21 @@ internal sealed class SharedStore(ClosedSilos silos)
             new SplitRequest(ProviderKeys.Encode($"{ProviderKeys.Root}grains/{service}/{Names.PointStorage}/")));
     }
 
+    /// <summary>Moves the changed rows to the disks, so that large states are then read from value files.</summary>
+    public Task TakeCheckpointsAsync() => Task.WhenAll(Nodes.SelectMany(node => node.Replicas).Select(async replica =>
+    {
+        await replica.AskAsync<bool>(static asked => asked.Snapshots.Taking.TryTake());
+        await Wait.UntilAsync("a checkpoint has ended", async () =>
+            await replica.AskAsync<bool>(static asked => asked.Snapshots.Taking.IsUnderWay) != true);
+    }));
+
     private async Task CompleteAsync(AdministrationRequest request) =>
         await Administration.CompleteAsync(request, TimeProvider.System).WaitAsync(Wait.Deadline);
 
     /// <summary>A node whose disk fills sends this notice, and the leaders refuse writes by it.</summary>
     private void TellLeaders(SpaceState state)
     {
-        StoreNode[] nodes =
-            [.. silos.AllSilos.SelectMany(silo => silo.Get<SiloNodes>().Hosted).Select(one => one.Store!)];
+        StoreNode[] nodes = [.. Nodes];
         foreach (StoreNode leader in nodes)
             foreach (StoreNode full in nodes)
                 leader.Space.Shortages.Note(full.Name, state, now: leader.Now + Wait.Deadline);

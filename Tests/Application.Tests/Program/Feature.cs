@@ -55,6 +55,7 @@ internal enum Feature
 
     // What the whole cluster meets.
     SeveralGroups,
+    Checkpoints,
     FullDisks,
     Restarts,
 }

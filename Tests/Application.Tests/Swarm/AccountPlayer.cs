@@ -127,6 +127,8 @@ internal sealed class AccountPlayer(
         var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         bool obeys = switches.Random.Next(2) == 0;
         ScriptRun run = _caller.Prepare(step.Script, new(step.Script) { Gate = gate.Task, ObeysCancellation = obeys });
+        // Orleans can lose the cancellation of a request that it has forwarded after a stale directory entry.
+        await _caller.GrainOf(step.Caller).Ping();
         using var cancellation = new CancellationTokenSource();
         Task<Outcome> call = _caller.CallAsync(step, cancellation.Token);
         await Task.WhenAny(run.Arrived, call);

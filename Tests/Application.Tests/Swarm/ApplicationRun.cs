@@ -63,6 +63,7 @@ internal sealed class ApplicationRun
         for (int round = 0; round < Rounds; round++)
         {
             await _store.ShareAsync(PlayRoundAsync);
+            if (_switches.Draw(Feature.Checkpoints, chance: 0.3)) await _store.ShareAsync(TakeCheckpointsAsync);
             if (round == fullRound && _switches.Draw(Feature.FullDisks, chance: 1)) await PlayOnFullDisksAsync();
             if (round == restartRound && _switches.Draw(Feature.Restarts, chance: 1)) await PlayDuringRestartAsync();
         }
@@ -104,6 +105,13 @@ internal sealed class ApplicationRun
     {
         IBystander bystander = _silos.Silo.Get<IGrainFactory>().GetGrain<IBystander>($"{_prefix}{number}");
         for (int writes = 0; writes < 3 && !playing.IsCompleted; writes++) await bystander.Write();
+    }
+
+    private async Task TakeCheckpointsAsync()
+    {
+        Log.Enqueue("all replicas take checkpoints");
+        await _store.TakeCheckpointsAsync();
+        await _auditor.CompareRowsAsync(Accounts, DrawReader());
     }
 
     private async Task PlayOnFullDisksAsync()
