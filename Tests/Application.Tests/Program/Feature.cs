@@ -78,7 +78,7 @@ internal static class Features
     {
         Feature.Restarts => 0.01,
         Feature.AroundChunkSize => 0.08,
-        Feature.Queues or Feature.FullDisks or Feature.Expiry => 0.25,
+        Feature.Queues or Feature.FullDisks or Feature.Expiry or Feature.Checkpoints => 0.25,
         _ => 0.5,
     };
 }
