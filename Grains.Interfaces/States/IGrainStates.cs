@@ -38,6 +38,14 @@ public interface IGrainStates
     /// <returns>How many versions were removed.</returns>
     /// <exception cref="InvalidOperationException">The id names an unknown grain type.</exception>
     Task<long> EraseHistoryAsync(GrainId grain, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Clears a grain's collections and states, removes their former versions, and deactivates the grain. Its
+    /// transactional states, events, journals and reminders stay, and so do backups. Repeat a call that has failed.
+    /// </summary>
+    /// <returns>Whether there was anything to erase.</returns>
+    /// <exception cref="InvalidOperationException">No silo has the grain's class.</exception>
+    Task<bool> EraseAsync(GrainId grain, CancellationToken cancellationToken = default);
 }
 
 /// <summary>Finds states by their values. A query sees every write that has returned before it.</summary>

@@ -16,6 +16,9 @@ internal interface IStateCalls
     Task<VersionPage<T>?> History<T>(VersionQuery query, CancellationToken cancellationToken);
 
     Task<long?> EraseHistory(GrainId grain, CancellationToken cancellationToken);
+
+    /// <param name="service">As a part of a key; null for the silo's own.</param>
+    Task<bool?> Erase(string? service, GrainId grain, CancellationToken cancellationToken);
 }
 
 /// <summary>Makes a client's calls on a silo that knows the state's class. Null means that no silo does.</summary>
@@ -63,6 +66,10 @@ internal interface IStatesGrain : IGrainWithStringKey
 
     [Alias("EraseHistory"), StoreCall(CallKind.Write)]
     Task<long?> EraseHistory(GrainId grain, CancellationToken cancellationToken);
+
+    /// <inheritdoc cref="IStateCalls.Erase"/>
+    [Alias("Erase"), StoreCall(CallKind.Write)]
+    Task<bool?> Erase(string? service, GrainId grain, CancellationToken cancellationToken);
 
     /// <returns>The event of a feed as an object, serialized, so that a silo without its class can pass it on.</returns>
     [Alias("DecodeChange"), StoreCall(CallKind.Read)]
@@ -174,4 +181,7 @@ internal sealed class RemoteStateCalls(IGrainFactory grains) : IStateCalls
         Grain.History<T>(query, cancellationToken);
 
     public Task<long?> EraseHistory(GrainId grain, CancellationToken cancellationToken) => Grain.EraseHistory(grain, cancellationToken);
+
+    public Task<bool?> Erase(string? service, GrainId grain, CancellationToken cancellationToken) =>
+        Grain.Erase(service, grain, cancellationToken);
 }

@@ -17,7 +17,7 @@ public sealed class CompletionTests
     [InlineData("get -- --r\t", "get -- --r")]
     [InlineData("state list t --l\t", "state list t --limit ")]
     [InlineData("state get t --l\t", "state get t --l")]
-    [InlineData("state er\t", "state erase-history ")]
+    [InlineData("state erase-\t", "state erase-history ")]
     [InlineData("state query i --r\t", "state query i --reverse ")]
     [InlineData("state count i --r\t", "state count i --r")]
     [InlineData("state get t k --version --j\t", "state get t k --version --json ")]

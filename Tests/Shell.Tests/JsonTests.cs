@@ -35,6 +35,8 @@ public sealed class JsonTests
     [InlineData("reminders", """{"reminders":[],"total":0}""")]
     [InlineData("moves", """{"moves":[]}""")]
     [InlineData("state indexes", """{"indexes":[]}""")]
+    [InlineData("state collections", """{"types":[]}""")]
+    [InlineData("state collections t k", """{"collections":[]}""")]
     [InlineData("state get t k", """{"version":0,"found":false}""")]
     [InlineData("backups", """{"backup":null,"chains":[]}""")]
     [InlineData("status --health", """{"health":[],"backup":null}""")]

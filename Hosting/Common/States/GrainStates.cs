@@ -52,6 +52,13 @@ internal sealed class GrainStates(IStateCalls calls, IGrainFactory grains) : IGr
             ?? throw new InvalidOperationException($"The store has no states of the grain type '{grain.Type}'. Pass the result of GetGrainId().");
     }
 
+    public async Task<bool> EraseAsync(GrainId grain, CancellationToken cancellationToken = default)
+    {
+        RequireId(grain);
+        return await calls.Erase(service: null, grain, cancellationToken) ?? throw new InvalidOperationException(
+            $"No silo has the grain type '{grain.Type}'. Pass the result of GetGrainId(), or use kv state erase.");
+    }
+
     private static void RequireId(GrainId grain)
     {
         if (grain.IsDefault) throw new ArgumentException("This names no grain. Pass the result of GetGrainId().", nameof(grain));

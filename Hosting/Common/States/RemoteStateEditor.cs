@@ -25,6 +25,22 @@ internal sealed class RemoteStateEditor(IGrainFactory grains) : IStateEditor
         }
     }
 
+    public async Task<bool?> EraseAsync(string service, byte[] grainType, byte[] key, CancellationToken token)
+    {
+        try
+        {
+            return await _calls.Erase(service, new GrainId(new GrainType(grainType), new IdSpan(key)), token);
+        }
+        catch (KvGrainException denied) when (denied.Code == AccessDeniedException.ErrorCode)
+        {
+            throw new AccessDeniedException(denied.Message);
+        }
+        catch (Exception failure) when (failure is OrleansException or TimeoutException)
+        {
+            throw new OutcomeUnknownException("The silo that was asked does not answer. Repeat the request.", failure);
+        }
+    }
+
     public async Task<IndexCheck?> CheckAsync(string service, long index, byte[]? after, CancellationToken token) =>
         await _calls.Grain.Check(service, index, after, token) is var (rows, problems, next)
             ? new IndexCheck(rows, problems, next)

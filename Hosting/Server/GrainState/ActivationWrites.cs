@@ -6,12 +6,13 @@ using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.States;
+using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// What one activation writes together: the states of a <c>WriteStatesAsync</c>, and its staged reminders, keys and
-/// calls. The reminders move with a migrating activation, as its unsaved changes do. Used only within the grain's
+/// What one activation writes together: the states of a <c>WriteStatesAsync</c>, and its staged reminders, keys, calls
+/// and entries. The reminders move with a migrating activation, as its unsaved changes do. Used only within the grain's
 /// turns.
 /// </summary>
 internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationParticipant
@@ -40,7 +41,7 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     private HashSet<object>? _seen;
 
     /// <exception cref="InvalidOperationException">No write would ever store them.</exception>
-    public StagedChanges Staged => _mayHaveState || Atomic is { IsOpen: true }
+    public StagedChanges Staged => _mayHaveState || Collections is not [] || Atomic is { IsOpen: true }
         ? _staged ??= new StagedChanges(grain, [])
         : throw new InvalidOperationException($"{grain.GrainId} has no state that was read from a grain storage of Orleans.Raft, so no "
             + "write can store a reminder, a key or a call. Nothing was staged. RegisterOrUpdateReminder, CommitAsync "
@@ -53,6 +54,8 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     /// <summary>Null unless the grain has atomic methods, or <c>[Atomic]</c> on its class.</summary>
     public AtomicGrain? Atomic { get; private set; }
 
+    public GrainCollection[] Collections { get; private set; } = [];
+
     public CarriedStates Carried => CarriedStates.Of(grain);
 
     public static ActivationWrites Of(IGrainContext grain)
@@ -60,6 +63,11 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
         if (grain.GetComponent<ActivationWrites>() is not { } writes) grain.SetComponent(writes = new(grain));
         return writes;
     }
+
+    public void Add(GrainCollection collection) => Collections = [.. Collections, collection];
+
+    /// <inheritdoc cref="StagedChanges.ListOf"/>
+    public List<StagedChange> ListStaged(GrainCollection collection) => _staged?.ListOf(collection) ?? [];
 
     /// <summary>The commit that a change of a state belongs to; null if the state is all that changes.</summary>
     public JointCommit? CommitFor(object holder, bool clears)
@@ -117,11 +125,39 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
         return Together.AllAsync(states.Select(one => commit.Add(one.Holder, () => WriteOneAsync(one.State, commit))));
     }
 
+    /// <summary>
+    /// Returns once the present changes of the collections are stored, and whatever else belongs to no state's write.
+    /// Calls that wait for the same commit share the next one.
+    /// </summary>
+    /// <param name="place">A state of the grain, which need not exist.</param>
+    public async Task WriteWithoutStatesAsync(SiloStates silo, StateAddress place)
+    {
+        if (Atomic is { IsRunning: true }) return;
+        while (Atomic is { IsOpen: true }) await Atomic.CallEnded;
+        List<StagedChange> staged = Staged.Staged;
+        List<StagedChange> own = staged.FindAll(one => one.Collection is not null || IsFree(one));
+        while (own.Find(one => !one.IsStored) is { } next)
+        {
+            if (staged.Find(one => one.IsBeingWritten && next.Excludes(one)) is { Write: { } write })
+            {
+                await write;
+                continue;
+            }
+            if (!staged.Contains(next) || !IsFree(next)) throw NotWritten(next);
+            await new JointCommit(this).CommitWithoutStatesAsync(silo, place);
+        }
+
+        bool IsFree(StagedChange one) => one.Holders?.Contains(this) != false;
+
+        InconsistentStateException NotWritten(StagedChange one) => new($"The {one.Description} of {grain.GrainId} was "
+            + "dropped, or belongs to the write of a state, which has failed or has not begun. It was not written.");
+    }
+
     public void OnDehydrate(IDehydrationContext dehydrationContext)
     {
         if (!_mayHaveState) dehydrationContext.TryAddValue(LacksStateKey, true);
         if (_expiring is not []) dehydrationContext.TryAddValue(ExpiringKey, _expiring);
-        // An atomic call knows only the states that were read. Keys and calls do not move, nor do their changes.
+        // An atomic call knows only the states that were read. Of what is staged, only reminders can move.
         if (Atomic is not null || _staged?.Staged.Exists(one => !one.IsReminder) == true)
         {
             Carried.LeaveBehind(dehydrationContext);

@@ -172,7 +172,7 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
         }
     }
 
-    /// <summary>Whether events, reminders, keys or calls are staged.</summary>
+    /// <summary>Whether events, reminders, keys, calls or entries are staged.</summary>
     public bool HasStaged() => writes.HasStaged || States.Exists(state => state.ClaimEvents());
 
     public void Deactivate(string reason) => grain.Deactivate(
@@ -182,6 +182,7 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
     {
         (_call, _callEnded) = (null, null);
         foreach (AtomicState state in States) state.End();
+        foreach (GrainCollection collection in writes.Collections) collection.Held.EndRemembering();
         ended.SetResult();
     }
 

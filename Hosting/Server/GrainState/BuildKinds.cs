@@ -53,8 +53,13 @@ internal sealed class BuildKinds(SiloStates states, GrainTypeResolver grainTypes
         {
             bool hasOwnRows = DeclaredState.IsTransactional(state) && Has(ElsewhereRow.Transactions + provider);
             string folder = hasOwnRows ? DeclaredKind.Transactional : DeclaredKind.Grains;
-            string @class = state.ContainsGenericParameters ? "" : ProviderKeys.Part(ClassNames.AliasOf(state));
-            yield return Kind(folder, provider, name) with { Class = @class, Values = [state] };
+            yield return WithClass(Kind(folder, provider, name), state, ClassNames.AliasOf);
+        }
+        foreach ((string name, string storage, Type key, Type value) in DeclaredCollection.AllOf(grain))
+        {
+            DeclaredKind entries = Kind(DeclaredKind.Entries, "", name) with { Storage = ProviderKeys.Part(storage) };
+            yield return WithClass(entries, value, ClassNames.AliasOf);
+            yield return WithClass(entries with { Folder = DeclaredKind.EntryKeys }, key, EntryKeyType.SignatureOf);
         }
         if (DeclaredState.FindEventProvider(grain) is { } events)
         {
@@ -77,12 +82,17 @@ internal sealed class BuildKinds(SiloStates states, GrainTypeResolver grainTypes
             new(folder, states.KindOf(provider, type, name), Class: "");
     }
 
+    private static DeclaredKind WithClass(DeclaredKind kind, Type type, Func<Type, string> nameOf) =>
+        kind with { Class = type.ContainsGenericParameters ? "" : ProviderKeys.Part(nameOf(type)), Values = [type] };
+
     private DeclaredKind KindOfProvider(string folder, string provider) =>
         new(folder, states.KindOf(provider, type: default, $"{folder}:{provider}"), Class: "");
 
     private bool IsInStore(DeclaredKind declared) => declared.Folder switch
     {
         DeclaredKind.Grains => states.OptionsOf(declared.Kind) is not null,
+        _ when declared.Storage is { } storage =>
+            states.OptionsOf(declared.Kind with { Provider = storage }) is not null,
         DeclaredKind.Journals => declared.IsProvider || Has(ElsewhereRow.Journals + Default),
         DeclaredKind.Reminders => providers.Any(own => own.Registration.ServiceType == typeof(IReminderTable)),
         _ => true,

@@ -2,8 +2,8 @@ using Orleans.Raft.Extensions;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>Data that a build finds by names in its code: a state of a grain type, a grain type's events, journals or
-/// reminders, or all that a provider of streams or journals has.</summary>
+/// <summary>Data that a build finds by names in its code: a state of a grain type, its events, collections, journals
+/// or reminders, or all that a provider of streams or journals has.</summary>
 /// <param name="Folder">The first part of the data's keys.</param>
 /// <param name="Kind">A generic grain type has no type arguments. A whole provider has no grain type, and its name is
 /// the one that <c>BeginEmpty</c> takes. Other parts that do not apply are empty too.</param>
@@ -13,8 +13,17 @@ internal sealed record DeclaredKind(string Folder, StateKind Kind, string Class)
     public const string Grains = "grains", Transactional = "transactional", Events = "events", Journals = "journals",
         Reminders = "reminders", Streams = "streams";
 
+    /// <summary>A collection is two kinds, for its values and for its keys. Neither has a provider.</summary>
+    public const string Entries = "entries", EntryKeys = "entry-keys";
+
     /// <summary>The types of the values, for a kind of this build.</summary>
     public Type[] Values { get; init; } = [];
+
+    /// <summary>For a collection of this build: the grain storage that serializes its values, as a part of a key.
+    /// </summary>
+    public string? Storage { get; init; }
+
+    public bool IsOfCollection => Folder is Entries or EntryKeys;
 
     /// <summary>Whether the class is or holds one of the application's. Many unrelated states are an <c>int</c>.
     /// </summary>

@@ -33,7 +33,8 @@ internal sealed class GrainAttempt(
 
     protected override async Task<bool> IsCurrentAsync()
     {
-        bool[] areCurrent = await Together.AllAsync(open.Grain.States.Select(state => state.IsCurrentAsync()));
+        bool[] areCurrent = await Together.AllAsync(open.Grain.States.Select(state => state.IsCurrentAsync())
+            .Concat(open.Grain.Writes.Collections.Select(collection => collection.IsCurrentAsync())));
         return !areCurrent.Contains(false);
     }
 

@@ -1,17 +1,20 @@
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
 
 /// <summary>
 /// Collects the writes that Orleans hands to the grain storage for several states of one activation, and commits them as one, with the
-/// staged reminders, keys and calls. So Orleans still orders each state's calls, and sets the ETags.
+/// staged reminders, keys, calls and entries. So Orleans still orders each state's calls, and sets the ETags.
 /// Used only within the grain's turns.
 /// </summary>
 /// <remarks>A state is known by its holder: the object that Orleans passes to the grain storage for it.</remarks>
 internal sealed class JointCommit(ActivationWrites activation)
 {
+    private static readonly CommitContent s_withoutStates = new([([], null, [])]);
+
     private readonly List<Member> _members = [];
     private readonly TaskCompletionSource _serialized = new();
     private readonly TaskCompletionSource<RecordWrite[]> _results = new();
@@ -29,7 +32,7 @@ internal sealed class JointCommit(ActivationWrites activation)
     public WritePlan? Also { get; init; }
 
     public static InconsistentStateException NewOutdated() => new(
-        "A state of the grain has changed in the store since this activation read it. Nothing was written.");
+        "A state or a collection of the grain has changed since this activation read it. Nothing was written.");
 
     /// <summary>Adds a state, unless the commit has it.</summary>
     /// <param name="write">Makes Orleans write the state.</param>
@@ -71,9 +74,10 @@ internal sealed class JointCommit(ActivationWrites activation)
         if (++_prepared == _members.Count && !_failure.Task.IsCompleted)
         {
             StateWrite[] writes = [.. _members.Select(member => member.Write!)];
-            if (await PlanRestAsync(writes[0].Address) is { } rest)
-                writes[0] = writes[0] with { Change = writes[0].Change with { Also = rest.Add(writes[0].Change.Also), NeedsProof = true } };
-            RecordWrite[] results = await store.CommitAsync(writes, token);
+            WritePlan? rest = await PlanRestAsync(writes[0].Address);
+            RecordWrite[] results = await store.CommitAsync(Join(writes, await AddEntriesAsync(rest)), token);
+            if (results[0].Refusal?.Reason == Reason.NewEntry)
+                results = await store.CommitAsync(Join(writes, await AddEntriesAsync(rest, mayGuess: false)), token);
             RequireRest(results[0].Refusal);
             if (_isCommitted = results[0].Applied) _staged?.NoteCommitted();
             _results.TrySetResult(results);
@@ -82,14 +86,21 @@ internal sealed class JointCommit(ActivationWrites activation)
         return (result.Refusal?.Plan ?? place) == place ? result : await _failure.Task;
     }
 
-    /// <summary>Commits an atomic call that has changed no state.</summary>
-    public async Task CommitWithoutStatesAsync(SiloStates silo)
+    /// <summary>Commits an atomic call that has changed no state, or what a grain writes without its states.</summary>
+    /// <param name="place">A state of the grain; null for an atomic call.</param>
+    public async Task CommitWithoutStatesAsync(SiloStates silo, StateAddress? place = null)
     {
-        _staged = activation.TakeStaged(holders: null);
+        // The activation stands for the missing state, so that only such a write repeats a failed one.
+        _staged = activation.TakeStaged(place is null ? null : [activation]);
+        if (place is not null) Content = s_withoutStates;
         try
         {
             await silo.Build.RequireStoredAsync(default);
-            RequireRest(await (await PlanRestAsync(state: null))!.CommitAsync(silo.Rows.Store, default));
+            WritePlan? rest = await PlanRestAsync(place);
+            Refusal? refusal = await SendAsync(await AddEntriesAsync(rest), silo);
+            if (refusal?.Reason == Reason.NewEntry)
+                refusal = await SendAsync(await AddEntriesAsync(rest, mayGuess: false), silo);
+            RequireRest(refusal);
         }
         catch (Exception failure)
         {
@@ -110,11 +121,37 @@ internal sealed class JointCommit(ActivationWrites activation)
         foreach (Task task in (Task[])[_failure.Task, _serialized.Task, _results.Task]) task.Ignore();
     }
 
+    /// <summary>Gives the first write the rest of the commit.</summary>
+    private static StateWrite[] Join(StateWrite[] writes, WritePlan? rest)
+    {
+        if (rest is null) return writes;
+        StateChange first = writes[0].Change with { Also = rest.Add(writes[0].Change.Also), NeedsProof = true };
+        return [writes[0] with { Change = first }, .. writes.AsSpan(1)];
+    }
+
+    /// <summary>With entries, the result is a new plan, so that the rest can be used again.</summary>
+    /// <inheritdoc cref="EntryPlanner.PlanAsync"/>
+    private async ValueTask<WritePlan?> AddEntriesAsync(WritePlan? rest, bool mayGuess = true) =>
+        _staged?.Entries is { } entries ? (await entries.PlanAsync(mayGuess)).Add(rest) : rest;
+
+    private async Task<Refusal?> SendAsync(WritePlan? plan, SiloStates silo)
+    {
+        try
+        {
+            return await plan!.CommitAsync(silo.Rows.Records.Store, default);
+        }
+        catch (OutcomeUnknownException) when (_staged?.Entries is { } entries)
+        {
+            if (await entries.AreStoredAsync()) return null;
+            throw;
+        }
+    }
+
     private void RequireRest(Refusal? refusal)
     {
         if (refusal?.Reason == Reason.Receipt)
             throw new InconsistentStateException("Another attempt of this atomic call has stored its outcome. Nothing was written.");
-        if (refusal?.Reason is Reason.UnchangedState or Reason.Call) throw NewOutdated();
+        if (refusal?.Reason is Reason.UnchangedState or Reason.Call or Reason.Collection) throw NewOutdated();
         if (refusal?.Reason != Reason.Key) return;
         string key = System.Text.Encoding.UTF8.GetString(refusal.Key.Span);
         // The method can react to this bound, so it runs again, as after any other conflict.

@@ -64,6 +64,7 @@ internal sealed class OpenCall(AtomicGrain grain, string? id) : AtomicCall.IRunn
     {
         _hasLeftovers = grain.HasStaged();
         foreach (AtomicState state in grain.States) state.Begin();
+        foreach (GrainCollection collection in grain.Writes.Collections) collection.Held.BeginRemembering();
         AtomicCall.Current.Value = this;
         (HasRun, IsRunning) = (true, true);
         try
@@ -84,6 +85,8 @@ internal sealed class OpenCall(AtomicGrain grain, string? id) : AtomicCall.IRunn
         // The method may have read these states, and another activation may have written them since.
         foreach (AtomicState state in grain.States)
             if (!_changed.Contains(state)) await state.RequireVersionAsync(rest ??= new WritePlan());
+        foreach (GrainCollection collection in grain.Writes.Collections)
+            if (!collection.HasOpenChanges) await collection.Held.RequireHeadAsync(rest ??= new WritePlan());
         var commit = new JointCommit(grain.Writes) { Also = rest };
         foreach (AtomicState state in _changed) _ = commit.Add(state.Holder, () => Task.CompletedTask);
         await (_changed switch

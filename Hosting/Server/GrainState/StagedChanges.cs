@@ -9,8 +9,8 @@ using Orleans.Storage;
 namespace Orleans.Raft.Server;
 
 /// <summary>
-/// A reminder, its removal, changes of plain keys, or a call, that wait for a write. The members with an id move with a
-/// migrating grain.
+/// A reminder, its removal, changes of plain keys or of a collection, or a call, that wait for a write. The members
+/// with an id move with a migrating grain.
 /// </summary>
 /// <param name="schedule">Null removes the reminder.</param>
 [GenerateSerializer, Alias("Orleans.Raft.StagedReminder")]
@@ -38,28 +38,44 @@ internal sealed class StagedChange(string name, (DateTime StartAt, TimeSpan Peri
     [field: NonSerialized]
     public Task? Write { get; set; }
 
-    /// <summary>Null for a reminder or a call.</summary>
+    /// <summary>Null unless these are plain keys.</summary>
     [field: NonSerialized]
     public WritePlan? Keys { get; init; }
 
-    /// <summary>Null for a reminder or keys.</summary>
+    /// <summary>Null unless this is a call.</summary>
     [field: NonSerialized]
     public OutgoingCall? Outgoing { get; init; }
+
+    /// <summary>Null unless these are changes of a collection.</summary>
+    [field: NonSerialized]
+    public GrainCollection? Collection { get; init; }
+
+    /// <inheritdoc cref="Collection"/>
+    [field: NonSerialized]
+    public EntryChanges? Entries { get; init; }
 
     /// <summary>Whether the keys are one increment, whose bounds held when it was staged.</summary>
     [field: NonSerialized]
     public bool IsTried { get; init; }
 
-    public bool IsReminder => Keys is null && Outgoing is null;
+    public bool IsReminder => Keys is null && Outgoing is null && Collection is null;
 
-    public string Description =>
-        IsReminder ? $"reminder '{Name}'" : Keys is null ? $"call of {Name}" : $"change of the key '{Name}'";
+    public string Description => this switch
+    {
+        { Keys: not null } => $"change of the key '{Name}'",
+        { Outgoing: not null } => $"call of {Name}",
+        { Collection: not null } => $"change of the collection '{Name}'",
+        _ => $"reminder '{Name}'",
+    };
+
+    [field: NonSerialized]
+    public bool IsStored { get; set; }
 
     public bool IsBeingWritten => Write is { IsCompleted: false };
 
     /// <summary>Identifies the grain call that staged it.</summary>
     [field: NonSerialized]
-    public object? Call { get; init; }
+    public object? Call { get; set; }
 
     /// <summary>Whether both are about the same reminder. Keys and calls add up, so none replaces another.</summary>
     public bool Replaces(StagedChange other) => other == this || (IsReminder && other.IsReminder && Name == other.Name);
@@ -68,8 +84,13 @@ internal sealed class StagedChange(string name, (DateTime StartAt, TimeSpan Peri
     public IEnumerable<WriteOperation> WritesOf(ReadOnlyMemory<byte> key) => (Keys?.Writes ?? [])
         .Select(one => one.Write).Where(write => write.Family == default && write.Key.Span.SequenceEqual(key.Span));
 
-    /// <summary>Whether the commits of both must not overlap. All calls are numbered from one counter.</summary>
-    public bool Excludes(StagedChange other) => Replaces(other) || (Outgoing is not null && other.Outgoing is not null);
+    /// <summary>
+    /// Whether the commits of both must not overlap. All calls are numbered from one counter, and all changes of a
+    /// collection replace one head.
+    /// </summary>
+    public bool Excludes(StagedChange other) => Replaces(other)
+        || (Outgoing is not null && other.Outgoing is not null)
+        || (Collection is not null && Collection == other.Collection);
 }
 
 /// <summary>What an activation has staged and not yet written. Used only within the grain's turns.</summary>
@@ -144,6 +165,25 @@ internal sealed partial class StagedChanges
         Staged.Add(new(call.Call.Body.Method, schedule: null) { Call = s_call.Value ??= new(), Outgoing = call });
     }
 
+    /// <summary>The unsaved changes of a collection, also those that are being written. The oldest come first.
+    /// </summary>
+    public List<StagedChange> ListOf(GrainCollection collection) => Staged.FindAll(one => one.Collection == collection);
+
+    /// <summary>The changes that a collection's next change joins. They belong to no write yet.</summary>
+    public EntryChanges OpenEntries(GrainCollection collection)
+    {
+        RequireNoFailedWrite();
+        object call = s_call.Value ??= new();
+        if (Staged.FindLast(one => one.Collection == collection) is not { Write: null, Holders: null } open)
+        {
+            open = new(collection.Name, schedule: null) { Call = call, Collection = collection, Entries = new() };
+            Staged.Add(open);
+        }
+        // The refusal of one call's write must not drop what another call has changed.
+        if (open.Call != call) open.Call = new object();
+        return open.Entries!;
+    }
+
     /// <summary>Keeps the reminders for the write of these states, so that no call for another state takes or drops them.</summary>
     public void Bind(object[] holders)
     {
@@ -172,10 +212,10 @@ internal sealed partial class StagedChanges
         if (Staged.Find(one => one is { IsReminder: false, FailedValues: not null }) is not { } failed) return;
         throw new InconsistentStateException($"A write of {_grain.GrainId} with the staged {failed.Description} has "
             + "failed. Nothing was staged, because both changes would be stored. Repeat that write, or call "
-            + "ReadStateAsync.");
+            + (failed.Collection is null ? "ReadStateAsync." : "ReadStateAsync or ReloadAsync."));
     }
 
-    /// <param name="state">One of the commit's states; null if it has none, which only an atomic call's can.</param>
+    /// <param name="state">A state of the grain; null only in the commit of an atomic call.</param>
     private async ValueTask<PlannedCalls> PlanCallsAsync(OutgoingCall[] calls, StateAddress? state)
     {
         AtomicGrain? atomic = ActivationWrites.Of(_grain).Atomic;
@@ -198,12 +238,17 @@ internal sealed partial class StagedChanges
         /// <summary>Null unless the commit's plan has calls.</summary>
         private PlannedCalls? _calls;
 
-        /// <param name="state">One of the commit's states; null if it has none.</param>
+        /// <summary>Null until the rest is planned, and if the commit changes no collection.</summary>
+        public TakenEntries? Entries { get; private set; }
+
+        /// <summary>Plans all but the <see cref="Entries"/>, which may have to be planned twice.</summary>
+        /// <param name="state">A state of the grain; null only in the commit of an atomic call.</param>
         /// <exception cref="InconsistentStateException">The change of a reminder may have been undone.</exception>
         public async Task<WritePlan> PlanAsync(CommitContent commit, StateAddress? state)
         {
             RequireSameChange(commit);
             await Together.AllAsync(earlier);
+            if (changes.FindAll(one => one.Collection is not null) is [_, ..] entries) Entries = new(all, entries);
             WritePlan plan = changes.FindAll(one => one.IsReminder) is [_, ..] reminders
                 ? all._grain.ActivationServices.GetRequiredService<ReminderNotices>().Plan(all._grain.GrainId, reminders)
                 : new WritePlan();
@@ -221,7 +266,9 @@ internal sealed partial class StagedChanges
         public void NoteCommitted()
         {
             all.Staged.RemoveAll(changes.Contains);
+            foreach (StagedChange one in changes) one.IsStored = true;
             if (_calls is not null) all._outbox!.NoteCommitted(_calls);
+            Entries?.NoteCommitted();
             ended.SetResult();
         }
 
@@ -229,8 +276,10 @@ internal sealed partial class StagedChanges
         {
             bool isRefused = failure is UniqueIndexException or StagedConditionException;
             if (_calls is not null && !isRefused) all._outbox!.NoteInDoubt();
+            bool mayBeOutdated = GrainAttempt.MayPassLater(failure) || failure is OperationCanceledException;
             foreach (StagedChange one in changes)
             {
+                if (mayBeOutdated) one.Collection?.NoteInDoubt();
                 one.FailedValues ??= commit.Fingerprint(isRefused: failure is UniqueIndexException);
                 // Another call does not see this failure, so its change may well stay.
                 one.IsRefused |= failure is UniqueIndexException && one.Call == s_call.Value;

@@ -23,6 +23,8 @@ internal sealed class StoredData(IKeyValueStore store, Consistency consistency)
             case DeclaredKind.Grains:
                 return await (await ListAsync(prefix, generic)).ToAsyncEnumerable()
                     .AnyAsync(async (parts, _) => await HasStatesAsync(kind with { Type = parts[0] }));
+            case DeclaredKind.Entries or DeclaredKind.EntryKeys:
+                return await HasCollectionsAsync(kind, generic);
             case DeclaredKind.Journals:
                 // A journal's id is the text of its grain's id.
                 string id = Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(type)) + (generic is null ? '/' : '[');
@@ -58,6 +60,22 @@ internal sealed class StoredData(IKeyValueStore store, Consistency consistency)
     private async Task<bool> HasStatesAsync(StateKind kind) => consistency == Consistency.Stale
         ? await HasKeyAsync(kind.Prefix)
         : await new StateBrowser(store).ScanAsync(kind.Prefix, keysOnly: true, after: null, default).AnyAsync();
+
+    /// <summary>Only the confirming search tells whether a collection that has its place also has entries.</summary>
+    /// <param name="generic">What the stored types of a generic class begin with; null for any other class.</param>
+    private async Task<bool> HasCollectionsAsync(StateKind kind, string? generic)
+    {
+        string places = $"{CollectionPlaces.Root}{kind.Service}/{generic ?? $"{kind.Type}/"}";
+        if (consistency == Consistency.Stale)
+        {
+            return await store.ScanAsync(KeyRange.Prefix(places), new(Consistency: consistency) { KeysOnly = true })
+                .AnyAsync(row => ProviderKeys.Describe(row.Key).Split('/')[^1] == kind.Name);
+        }
+        var browser = new CollectionBrowser(store);
+        return await browser.ListKindsAsync(kind.Service, generic is null ? kind.Type : null, kind.Name, default)
+            .Where(stored => stored.Place.Type.StartsWith(generic ?? "", StringComparison.Ordinal))
+            .SelectMany(stored => browser.ListAsync(stored, after: null, default)).AnyAsync();
+    }
 
     private async Task<ReadOnlyMemory<byte>?> FindKeyAsync(KeyRange range)
     {

@@ -108,6 +108,8 @@ internal static class ProviderServices
         services.AddSingleton<CallCapture>().AddSingleton<SiloCalls>().AddSingleton<CallCheck>();
         services.AddSingleton<AtomicTypes>().AddJob<StagedCallJob>();
         services.AddKeyedTransient<IGrainExtension, StagedCallTarget>(typeof(IStagedCallTarget));
+        services.AddSingleton<IAttributeToFactoryMapper<PersistentDictionaryAttribute>, SiloCollections>();
+        services.AddSingleton<IConfigurationValidator, DeclaredCollection.Validator>().AddJob<ClearedEntriesJob>();
     }
 
     public static void AddStateOptions<T>(this IServiceCollection services, string name, Action<T>? configure)

@@ -1,4 +1,5 @@
 using Orleans.Configuration;
+using Orleans.Raft.Common;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 using Orleans.Raft.KeyValue;
@@ -10,7 +11,7 @@ namespace Orleans.Raft.Server;
 
 /// <summary>Does on this silo what applications and operators ask about states.</summary>
 internal sealed class SiloStateCalls(SiloStates states, StateQueries queries, Named<IGrainStorage> storages,
-    Named<ITransactionalStateStorageFactory> transactional) : IStateCalls
+    Named<ITransactionalStateStorageFactory> transactional, IGrainFactory grains) : IStateCalls
 {
     private static readonly TimeSpan NoticeTimeout = TimeSpan.FromSeconds(5);
 
@@ -37,6 +38,27 @@ internal sealed class SiloStateCalls(SiloStates states, StateQueries queries, Na
         Recorded.ReadAsync<T>(query, cancellationToken);
 
     public Task<long?> EraseHistory(GrainId grain, CancellationToken cancellationToken) => Recorded.EraseAsync(grain, cancellationToken);
+
+    public async Task<bool?> Erase(string? service, GrainId grain, CancellationToken cancellationToken)
+    {
+        string own = states.Rows.Service;
+        if ((service ?? own) != own || !states.Classes.HasGrainType(grain.Type)) return null;
+        var erasure = new GrainErasure(states.Rows.Store, new RemoteStateEditor(grains))
+        {
+            // Other grains may still ask such a state how a transaction has ended.
+            Spares = kind => states.Classes.FindDeclared(kind) is { } type && DeclaredState.IsTransactional(type),
+        };
+        var filter = new StateFilter(
+            own, Type: ProviderKeys.Part(grain.Type.AsSpan()), Key: ProviderKeys.Part(grain.Key.AsSpan()));
+        try
+        {
+            return await erasure.RunAsync(filter, cancellationToken);
+        }
+        finally
+        {
+            await DeactivateAsync(grain, cancellationToken);
+        }
+    }
 
     public async Task<RecordWrite?> PutAsync(
         StateAddress address, ReadOnlyMemory<byte>? value, RecordVersion expected, CancellationToken token)
@@ -133,13 +155,14 @@ internal sealed class SiloStateCalls(SiloStates states, StateQueries queries, Na
             states.DeactivateAsync(grain).Ignore();
             throw;
         }
-        if (!write.Applied) return write;
-
-        // A silo that does not answer is told later, unless it is declared dead.
-        await states.DeactivateAsync(grain).WaitAsync(NoticeTimeout, states.Runtime.Time, token)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        if (write.Applied) await DeactivateAsync(grain, token);
         return write;
     }
+
+    /// <summary>A silo that does not answer is told later, unless it is declared dead.</summary>
+    private async Task DeactivateAsync(GrainId? grain, CancellationToken token) =>
+        await states.DeactivateAsync(grain).WaitAsync(NoticeTimeout, states.Runtime.Time, token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
 
     private async Task MirrorAsync(StateAddress address, StateRules rules, IMovingStorage move, CancellationToken token)
     {

@@ -74,6 +74,10 @@ internal sealed class StatesGrain(IClusterMembershipService membership, GrainCla
     public Task<long?> EraseHistory(GrainId grain, CancellationToken cancellationToken) =>
         AskAsync(calls => calls.EraseHistory(grain, cancellationToken), other => other.EraseHistory(grain, cancellationToken));
 
+    public Task<bool?> Erase(string? service, GrainId grain, CancellationToken cancellationToken) => AskAsync(
+        calls => calls.Erase(service, grain, cancellationToken),
+        other => other.Erase(service, grain, cancellationToken));
+
     public Task<byte[]?> DecodeChange(byte[] stored, CancellationToken cancellationToken) => AskAsync(
         async calls => await calls.Recorded.DecodeAsync(stored, cancellationToken) is { } change
             ? ServiceProvider.GetRequiredService<Serializer>().SerializeToArray(change)

@@ -1,4 +1,5 @@
 using Orleans.Raft.KeyValue;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Server;
 
@@ -11,5 +12,5 @@ internal interface IRehearsedFamilies
 
     bool Takes(in BackupRow row);
 
-    ValueTask CheckAsync(BackupRow row);
+    ValueTask CheckAsync(BackupRow row, StateTrials trials);
 }

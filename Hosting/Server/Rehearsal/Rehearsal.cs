@@ -33,8 +33,7 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
         RehearsalSettings settings, TextWriter report, TextWriter progress)
     {
         using var shared = new SharedRows(services.GetCluster().ServiceId);
-        var findings = new Findings(settings);
-        IRehearsedFamilies[] families = [.. ListFamilies(shared, findings)];
+        IRehearsedFamilies[] families = [.. ListFamilies(shared.Service)];
         long rows = await VisitAsync(read(), done => $"Read {Findings.Number(done)} rows.", progress, row =>
         {
             if (row.Family != ColumnFamily.Default) return default;
@@ -50,12 +49,13 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
         // A warning may quote a stored value.
         (json.Codecs.Names.Rehearsed, json.Codecs.Log.IsOff) = (shared.Classes, !settings.ShowsValues);
         TypeComparison comparison = Compare(json.Codecs, shared);
+        var findings = new Findings(settings);
         using var trials = new StateTrials(runtime, grains, json, services.GetServices<StateRules>(), shared, findings);
         IRehearsedRows[] providers = [ActivatorUtilities.CreateInstance<GrainStateRows>(services, trials),
             .. services.GetServices<RehearsedRows>().Select(make => make(trials))];
         await VisitAsync(read(), done => $"Checked {100 * done / rows} % of the rows.", progress, row =>
         {
-            if (Array.Find(families, one => one.Takes(row)) is { } taker) return taker.CheckAsync(row);
+            if (Array.Find(families, one => one.Takes(row)) is { } taker) return taker.CheckAsync(row, trials);
             if (row.Family != ColumnFamily.Default) return default;
             string key = ProviderKeys.Describe(row.Key);
             return Array.Find(providers, one => one.Takes(key))?.CheckAsync(key, row.Value) ?? trials.Skip(key);
@@ -66,10 +66,11 @@ internal sealed class Rehearsal(IServiceProvider services, ProviderRuntime runti
     }
 
     /// <summary>A silo without a grain storage in the store has none.</summary>
-    private IEnumerable<IRehearsedFamilies> ListFamilies(SharedRows shared, Findings findings)
+    private IEnumerable<IRehearsedFamilies> ListFamilies(string service)
     {
         if (services.GetService<CallCheck>() is not { } calls) yield break;
-        yield return new WaitingCallRows(shared.Service, calls, services.GetRequiredService<AtomicTypes>(), findings);
+        yield return new WaitingCallRows(service, calls, services.GetRequiredService<AtomicTypes>());
+        yield return ActivatorUtilities.CreateInstance<EntryRows>(services, service);
     }
 
     private TypeComparison Compare(StateCodecs codecs, SharedRows shared)

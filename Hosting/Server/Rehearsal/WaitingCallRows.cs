@@ -6,8 +6,7 @@ namespace Orleans.Raft.Server;
 
 /// <summary>The staged calls that wait, and their dead letters, for a rehearsal.</summary>
 /// <param name="service">As a part of a key.</param>
-internal sealed class WaitingCallRows(string service, CallCheck check, AtomicTypes types, Findings findings)
-    : IRehearsedFamilies
+internal sealed class WaitingCallRows(string service, CallCheck check, AtomicTypes types) : IRehearsedFamilies
 {
     private const string Unit = "call";
 
@@ -32,7 +31,7 @@ internal sealed class WaitingCallRows(string service, CallCheck check, AtomicTyp
         return row.Family == CallKeys.Family && isOfService && HistoryKey.IsOfCall(key);
     }
 
-    public ValueTask CheckAsync(BackupRow row)
+    public ValueTask CheckAsync(BackupRow row, StateTrials trials)
     {
         StagedCall call;
         try
@@ -43,11 +42,11 @@ internal sealed class WaitingCallRows(string service, CallCheck check, AtomicTyp
         }
         catch (InvalidDataException)
         {
-            findings.Count(Unit, "with a damaged row, not checked");
+            trials.Findings.Count(Unit, "with a damaged row, not checked");
             return default;
         }
         var target = new Subject(Unit, ProviderKeys.Part(call.Target.Type), ProviderKeys.Part(call.Target.Key));
-        findings.Add(target, [.. check.FindProblems(call, Removed)
+        trials.Findings.Add(target, [.. check.FindProblems(call, Removed)
             .Select(found => new Finding(FindingKind.Unrunnable, found.Method, Values: found.Problem))]);
         return default;
     }

@@ -92,7 +92,8 @@ internal sealed class RenameSearch(Late<IKeyValueStore> store, IOptions<ClusterO
         bool MayReplace(DeclaredKind own, RecordedKind lacked)
         {
             DeclaredKind other = lacked.Kind;
-            if (own.Folder != other.Folder) return false;
+            // The kind of a collection's values stands for the whole collection.
+            if (own.Folder != other.Folder || own.Folder == DeclaredKind.EntryKeys) return false;
             if (HaveOneClass(own, other)) return true;
             if (lacked.IsDropped || mayBeOtherApplication) return false;
 
@@ -134,11 +135,13 @@ internal sealed class RenameSearch(Late<IKeyValueStore> store, IOptions<ClusterO
         if (own.IsProvider) return Evidence.OtherProvider(own.Names.Name, other.Names.Name, own.Folder);
         var rename = Evidence.OtherName(own.Names, other.Names);
         string finding = $"This build adds {DataOf(own)}, and lacks {DataOf(other)}, which the store has";
-        return HaveOneClass(own, other) ? rename : rename with { Finding = finding };
+        return HaveOneClass(own, other) && !own.IsOfCollection ? rename : rename with { Finding = finding };
 
         static string DataOf(DeclaredKind kind) =>
-            $"the {(kind.Names.Name == "" ? kind.Folder : $"states '{kind.Names.Name}'")} "
+            $"the {(kind.Names.Name == "" ? kind.Folder : $"{NounOf(kind)} '{kind.Names.Name}'")} "
             + $"of the grain type '{kind.Names.Type}'";
+
+        static string NounOf(DeclaredKind kind) => kind.IsOfCollection ? "collections" : "states";
     }
 
     /// <summary>Finds an empty provider beside a missing one that has rows which this silo looks for.</summary>

@@ -62,6 +62,7 @@ internal sealed class StateSurvey(
     private async Task<bool> TryAddAsync(
         ReadOnlyMemory<byte> key, List<RecordedKind> recorded, HeldTypes held, CancellationToken token)
     {
+        if (CollectionAddress.ParseHead(key.Span) is not null) return false;
         if (StateAddress.Parse(key.Span) is not { } address)
             return ProviderKeys.Describe(key).Split('/') is not [.., "history", _];
         if (await states.Rows.ReadAsync(address, token) is not { Value: { } stored }) return true;

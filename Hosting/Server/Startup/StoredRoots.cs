@@ -50,7 +50,10 @@ internal sealed class StoredRoots(DeclaredKinds kinds, SiloStates states,
             // A build with this class has served, so this may be a rollback.
             if (earlier.Contains(kind.Class)) continue;
             string? reason = earlier.Except(retired)
-                .Select(before => WhyUnreadable(ProviderKeys.TextOf(before) ?? before, root, values))
+                .Select(before => ProviderKeys.TextOf(before) ?? before)
+                .Select(before => kind.Folder == DeclaredKind.EntryKeys
+                    ? EntryKeyType.WhyUnreadable(before, root.Type)
+                    : WhyUnreadable(before, root, values))
                 .FirstOrDefault(why => why is not null);
             if (reason is not null && await data.HasAsync(kind)) changes.Add(ChangeOf(kind, reason, earlier));
         }
@@ -65,7 +68,9 @@ internal sealed class StoredRoots(DeclaredKinds kinds, SiloStates states,
     {
         (string type, string name) = kind.Names;
         string acceptance = $"{type}/{name}@{TypeShape.ChecksumOf([kind.Class])}";
-        return new($"The state '{name}' of the grain type '{type}'", reason, acceptance)
+        string noun = kind.IsOfCollection ? "collection" : "state";
+        reason = reason.Replace("add a state with", $"add a {noun} with", StringComparison.Ordinal);
+        return new($"The {noun} '{name}' of the grain type '{type}'", reason, acceptance)
         {
             RetiredRow = RetiredRowOf(kind),
             RetiredClasses = [.. earlier.Except([kind.Class])],
@@ -105,10 +110,13 @@ internal sealed class StoredRoots(DeclaredKinds kinds, SiloStates states,
     {
         if (kind.Folder == DeclaredKind.Journals && journals is not null)
             return new(type, journals.Format, IsRewritten: true);
+        // The keys of entries have the numbers of their enums.
+        if (kind.Folder == DeclaredKind.EntryKeys) return new(type, StoredFormat.Binary);
 
         OrleansRaftStateOptions? options = kind.Folder switch
         {
             DeclaredKind.Grains => states.OptionsOf(kind.Kind),
+            DeclaredKind.Entries => states.OptionsOf(kind.Kind with { Provider = kind.Storage! }),
             DeclaredKind.Transactional => transactional.Get(ProviderKeys.TextOf(kind.Kind.Provider)),
             _ => null,
         };

@@ -127,7 +127,8 @@ internal sealed class Findings(RehearsalSettings settings)
         return open.Length;
     }
 
-    private static string Amount(long count, string unit) => $"{Number(count)} {unit}{(count == 1 ? "" : "s")}";
+    private static string Amount(long count, string unit) =>
+        $"{Number(count)} {(count == 1 ? unit : unit.EndsWith('y') ? $"{unit[..^1]}ies" : $"{unit}s")}";
 
     private static string Describe(FindingKind kind, string? detail) => kind switch
     {

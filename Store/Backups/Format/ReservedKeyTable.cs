@@ -27,6 +27,7 @@ internal static class ReservedKeyTable
         ("reminder-notices/", Owner.Application),
         ("receipts/", Owner.Application),
         ("calls/", Owner.Application),
+        ("collections/", Owner.Application),
         ("cache/", Owner.Application),
         ("data-protection/", Owner.Application),
         ("streams/", Owner.Application),

@@ -7,6 +7,10 @@ internal interface IStateEditor
     Task<RecordWrite?> PutAsync(
         StateAddress address, ReadOnlyMemory<byte>? value, RecordVersion expected, CancellationToken token);
 
+    /// <summary>Erases a grain's collections, states and histories, and ends its activation.</summary>
+    /// <returns>Whether there was anything to erase.</returns>
+    Task<bool?> EraseAsync(string service, byte[] grainType, byte[] key, CancellationToken token);
+
     /// <summary>Compares a part of an index with the states.</summary>
     /// <param name="after">Null for the first part.</param>
     Task<IndexCheck?> CheckAsync(string service, long index, byte[]? after, CancellationToken token);

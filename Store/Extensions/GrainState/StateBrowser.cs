@@ -78,7 +78,8 @@ internal sealed class StateBrowser(IKeyValueStore store)
                 && new StateKind(service, provider, type, name) is var kind
                 && row.Key.Span.StartsWith(ProviderKeys.Encode(kind.Prefix)))
             {
-                if (filter.Takes(kind)) yield return kind;
+                // A grain without states has the heads of its collections where no provider has any.
+                if (provider != "" && filter.Takes(kind)) yield return kind;
                 rest = rest with { Start = KeyRange.Prefix(kind.Prefix).End };
             }
             else

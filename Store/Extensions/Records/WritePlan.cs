@@ -55,6 +55,12 @@ internal enum Reason : byte
     /// <summary>A staged call, its sender's counter, its target's mark, or its dead letter.</summary>
     Call,
 
+    /// <summary>The head, the entries or the place of a grain's collection.</summary>
+    Collection,
+
+    /// <summary>An entry's key that was guessed to be new. After its refusal, the keys are read.</summary>
+    NewEntry,
+
     /// <summary>Only in a refusal: the plans must be made again without patches.</summary>
     Patch,
 }

@@ -25,8 +25,8 @@ internal sealed record AuditedAction(string Name, byte[] Target)
     public static AuditedAction OfState(string name, StateAddress state) => OfGrain(
         name, state.Kind.Service, state.Kind.Provider, state.Kind.Name, state.Kind.Type, state.Key);
 
-    public static AuditedAction OfErasure(StateFilter grain) =>
-        OfGrain("state erase-history", grain.Service, grain.Provider, state: null, grain.Type!, grain.Key!);
+    public static AuditedAction OfErasure(StateFilter grain, string name = "state erase-history") =>
+        OfGrain(name, grain.Service, grain.Provider, state: null, grain.Type!, grain.Key!);
 
     public static AuditedAction OfIndex(string name, string service, IndexShape index) =>
         new(name, $"service={TextOf(service)} class={index.Class} index={index.Name}");

@@ -5,12 +5,12 @@ namespace Orleans.Raft.Extensions;
 /// <summary>Sorts rows into the kinds of data that an operator tells apart.</summary>
 internal static class DataKinds
 {
-    /// <summary>The position of the application's own keys among the <see cref="Names"/>.</summary>
-    public const int Keys = 0;
+    /// <summary>Positions among the <see cref="Names"/>.</summary>
+    public const int Keys = 0, Collections = 2;
 
     public static readonly string[] Names =
-        ["keys", "states", "indexes", "histories", "replies and timers", "queues", "cache", "large values",
-            "other providers"];
+        ["keys", "states", "collections", "indexes", "histories", "replies and timers", "queues", "cache",
+            "large values", "other providers"];
 
     /// <summary>The position of a kind among the <see cref="Names"/>.</summary>
     /// <param name="prefix">The start of a key. For one of the store's own keys, it includes the folder.</param>
@@ -22,6 +22,7 @@ internal static class DataKinds
             _ when HistoryKey.IsOfHistory(family, prefix) => "histories",
             "grains" when family == CallReceipt.Family => "replies and timers",
             "grains" or "state" or "transactional" or "deadlines" => "states",
+            "collections" => "collections",
             "indexes" => "indexes",
             "streams" or "calls" => "queues",
             "cache" => "cache",

@@ -137,7 +137,8 @@ internal sealed class UsageSurvey(
             foreach (PrefixRows rows in page.Prefixes)
             {
                 usage.Prefixes.Add(new PrefixUsage(rows.Prefix, rows.Count, rows.Bytes));
-                usage.Data[DataKinds.Of(rows.Family, rows.Prefix)] += rows.Bytes;
+                usage.Data[DataKinds.Of(rows.Family, rows.Prefix)] += rows.Bytes - rows.EntryBytes;
+                usage.Data[DataKinds.Collections] += rows.EntryBytes;
             }
             place = page.Next;
             if (place is null || time.GetElapsedTime(_startedAt) < ReadingTime || !MayStayUnread(group.Descriptor))

@@ -51,7 +51,8 @@ internal sealed record UsagePage(
     ulong RangeVersion, long GroupBytes, IReadOnlyList<PrefixRows> Prefixes, UsagePlace? Next = null);
 
 /// <param name="Bytes">The bytes of the keys and values.</param>
-internal sealed record PrefixRows(byte[] Prefix, ColumnFamily Family, long Count, long Bytes);
+/// <param name="EntryBytes">Those of them that belong to the entries of grains' collections.</param>
+internal sealed record PrefixRows(byte[] Prefix, ColumnFamily Family, long Count, long Bytes, long EntryBytes = 0);
 
 /// <summary>The sizes of the files in a node's data directory, which add up to its size.</summary>
 /// <param name="RowBytes">The files of the disk engine, and the snapshots.</param>

@@ -1059,4 +1059,15 @@ internal enum FaultPoint
     /// A staged call does not name its predecessor. Breaks: the staged calls of one grain to another keep their order.
     /// </summary>
     StagedCallOvertakes,
+
+    /// <summary>
+    /// A commit does not require its collection's head. Breaks: an outdated activation changes no collection.
+    /// </summary>
+    CommitIgnoresHead,
+
+    /// <summary>A key that is guessed to be new is not checked. Breaks: a collection's count is exact.</summary>
+    EntryAssumedNew,
+
+    /// <summary>A clear keeps its generation. Breaks: a clear removes exactly the earlier entries.</summary>
+    ClearKeepsGeneration,
 }

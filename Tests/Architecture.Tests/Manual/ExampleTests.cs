@@ -99,6 +99,7 @@ public sealed partial class ExampleTests
     [InlineData("docs/use/states.md", "public sealed record Cart(List<string> Items, bool IsOrdered, TimeSpan KeepFor);")]
     [InlineData("docs/use/streams.md", "")]
     [InlineData("docs/use/staged-calls.md", "")]
+    [InlineData("docs/use/collections.md", "")]
     [InlineData("docs/use/journals.md", "")]
     public void The_examples_of_hosts_and_providers_compile(string page, string ownClasses) =>
         AssertCompiles(page, ownClasses);

@@ -18,6 +18,7 @@ public sealed partial class UsageTests
         ("users/", "keys"), ("users/a/", "keys"), ("users:", "keys"), ("user", "keys"), ("B", "keys"), ("é/", "keys"),
         ($"{Cart}state/000/", "states"), ("~orleans/indexes/shop/", "indexes"), ("~orleans/streams/shop/", "queues"),
         ("~orleans/cache/web/", "cache"), ("~orleans/chunks/", "large values"), ("~orleans/locks/", "other providers"),
+        ($"{Cart}state/000~/a/lines/", "collections"),
     ];
 
     private readonly Dictionary<(ColumnFamily Family, string Key), (int Bytes, string Kind)> _rows = [];
@@ -29,13 +30,14 @@ public sealed partial class UsageTests
     [InlineData(3, StoreEngine.Disk)]
     public void Prefixes_and_kinds_have_exactly_the_bytes_that_were_written(int seed, StoreEngine engine)
     {
-        // The second and the fourth group lie within one prefix, so their totals are used without reading them.
-        Start(engine, "users/1", "users/5", $"{Cart}state/000/2", $"{Cart}state/000/7");
+        // Four groups lie within one prefix, so their totals are known. The last of them has only entries.
+        Start(engine, "users/1", "users/5", $"{Cart}state/000/2", $"{Cart}state/000/7",
+            $"{Cart}state/000~/a/lines/2", $"{Cart}state/000~/a/lines/7");
         var random = new Random(seed);
         Write(Enumerable.Range(0, 2000).Select(_ =>
         {
             (string start, string kind) = s_starts[random.Next(s_starts.Length)];
-            var family = (ColumnFamily)random.Next(IRows.Families);
+            ColumnFamily family = kind == "collections" ? ColumnFamily.Lock : (ColumnFamily)random.Next(IRows.Families);
             return (family, $"{start}{random.Next(500)}", random.Next(300),
                 kind != "states" || family == ColumnFamily.Default ? kind
                 : family == ColumnFamily.Write ? "histories" : "replies and timers");

@@ -38,7 +38,7 @@ public sealed partial class EveryWayInTests(ClosedCluster cluster)
     private static readonly string[] s_writes =
     [
         .. Methods("IKvGrain", "Put Delete Append CompareAndSet Batch Commit DeleteRange"),
-        .. Methods("IStatesGrain", "Put TryDeleteTransactional EraseHistory"),
+        .. Methods("IStatesGrain", "Put TryDeleteTransactional EraseHistory Erase"),
         .. Methods("IKeyRingGrain", "Encrypt Decrypt"), "IAuditGrain.Report",
     ];
 

@@ -108,16 +108,36 @@ public sealed class RowFuzzTests
         ["call key"] = (CallKeys.Of("line/", 300), key => CallKeys.Of(CallKeys.Parse(key).Line, 300)),
     };
 
-    public static TheoryData<string> Names =>
-        [.. Formats.Keys, .. MoveFormats.Keys, .. RecordingFormats.Keys, .. RehearsalFormats.Keys, .. CallFormats.Keys];
+    private static readonly CollectionAddress Ledger = new(new(new("s", "p", "account", "n"), "a"), "ledger");
+    private static readonly Generation Generation = new(1_800_000_000, -2);
+
+    /// <summary>Like <see cref="Formats"/>, for collections.</summary>
+    private static readonly Dictionary<string, (byte[] Row, Func<byte[], byte[]> Recode)> CollectionFormats = new()
+    {
+        ["collection head"] = (new CollectionHead(Generation, 300, 7, CollectionHead.StartOf([1, 2])).Encode(),
+            row => CollectionHead.Decode(Key, row).Encode()),
+        ["entry"] = (new EntryRow(new byte[] { 1, 0 }, "{}"u8.ToArray()).Encode(),
+            row => EntryRow.Decode(Key, row).Encode()),
+        ["entry key"] = (Grains.Interfaces.IndexValues.Encode((-1.5, "aé", true, Time, TimeSpan.Zero, Id, 1200)),
+            key => KeyItems.Describe(key) is [] ? [] : key),
+        ["entry prefix"] = (Ledger.PrefixOf(Generation),
+            key => CollectionAddress.ParseEntry(key)?.Address.PrefixOf(Generation) ?? []),
+        ["head key"] = (Ledger.HeadKey, key => CollectionAddress.ParseHead(key)?.HeadKey ?? []),
+        ["cleared entries"] = (ClearedEntries.Encode(Ledger.PrefixOf(Generation)),
+            row => ClearedEntries.Encode(ClearedEntries.Decode(Key, row))),
+    };
+
+    private static readonly Dictionary<string, (byte[] Row, Func<byte[], byte[]> Recode)> AllFormats = Formats
+        .Concat(MoveFormats).Concat(RecordingFormats).Concat(RehearsalFormats).Concat(CallFormats)
+        .Concat(CollectionFormats).ToDictionary();
+
+    public static TheoryData<string> Names => [.. AllFormats.Keys];
 
     [Theory]
     [MemberData(nameof(Names))]
     public void A_damaged_row_is_read_or_refused_in_bounded_memory(string format)
     {
-        (byte[] valid, Func<byte[], byte[]> recode) =
-            Formats.Concat(MoveFormats).Concat(RecordingFormats).Concat(RehearsalFormats).Concat(CallFormats)
-                .ToDictionary()[format];
+        (byte[] valid, Func<byte[], byte[]> recode) = AllFormats[format];
         Assert.Equal(valid, recode(valid));
         int inputs = int.TryParse(Environment.GetEnvironmentVariable("FUZZ_INPUTS"), out int given) ? given : 1000;
         for (int seed = 0; seed < inputs; seed++)
@@ -163,6 +183,33 @@ public sealed class RowFuzzTests
         Assert.Equal("~orleans/calls/s/places/account", ProviderKeys.Describe(CallKeys.PlaceOf(place.Kind)));
         Assert.Equal($"~orleans/calls/s/dead/{id}-300", new CallKeys("s").DeadLetters + Call.Id);
         Assert.Equal("~orleans/calls/s/repeated/!calls/", new CallKeys("s").Repeated);
+    }
+
+    [Theory]
+    [InlineData("collection head", "01" + "00D2496B" + "FEFFFFFFFFFFFFFF" + "2C01000000000000" + "0700000000000000"
+        + "0000000000000201" + "0000000000000000")]
+    [InlineData("entry", "01" + "020100" + "7B7D")]
+    [InlineData("entry key", "06FC16CECAFF" + "0A628000E900" + "03" + "0B88DF72DD8DAA8000"
+        + "0C8000000000000000" + "0D00112233445566778899AABBCCDDEEFF" + "0803EC313200")]
+    public void The_rows_of_collections_keep_their_bytes(string format, string bytes) =>
+        Assert.Equal(bytes, Convert.ToHexString(CollectionFormats[format].Row));
+
+    [Fact]
+    public void The_rows_of_collections_keep_their_keys()
+    {
+        const string Kind = "~orleans/grains/s/p/account/n", Named = "a/ledger/6b49d200fffffffffffffffe";
+        int bucket = Ledger.Place.Bucket;
+        byte[] prefix = ProviderKeys.Encode($"{Kind}/{bucket - 1:x3}~/{Named}/");
+        Assert.Equal(prefix, Ledger.PrefixOf(Generation));
+        Assert.Equal("---~", KeyValue.StateSplits.EntriesOf(bucket: 0));
+        Assert.Equal($"{Kind}/{bucket:x3}/a/entries/ledger", ProviderKeys.Describe(Ledger.HeadKey));
+        Assert.Equal("~orleans/collections/places/s/account/ledger",
+            ProviderKeys.Describe(CollectionPlaces.KeyOf(Ledger)));
+        Assert.Equal([1, (byte)prefix.Length, .. prefix], CollectionFormats["cleared entries"].Row);
+        var clear = new WritePlan();
+        ClearedEntries.Add(clear, Ledger, Generation);
+        Assert.Equal($"~orleans/collections/cleared/s/account/{Named}",
+            ProviderKeys.Describe(clear.Writes[0].Write.Key));
     }
 
     private static byte[] Damage(byte[] valid, Random random)

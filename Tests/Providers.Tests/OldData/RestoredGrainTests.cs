@@ -40,6 +40,28 @@ public sealed class RestoredGrainTests : IDisposable
         });
     }
 
+    [Fact]
+    public async Task A_collection_comes_back_with_its_count_and_a_clear_after_the_backup_is_undone()
+    {
+        await RunAsync(isRestored: false, async first =>
+        {
+            await ShelfOf(first).DoAsync(own => own.Add(1, 2));
+            await BackUpAsync(first);
+            await ShelfOf(first).DoAsync(own => own.Books.Clear());
+        });
+        await RunAsync(isRestored: true, async restored =>
+        {
+            await ShelfOf(restored).DoAsync(own => own.Add(2, 3));
+
+            IKeyValueStore store = restored.GetRequiredService<IKeyValueStore>();
+            Assert.Equal("1 2 3", await store.ReadBooksAsync(ShelfOf(restored)));
+            Assert.Equal(new Book("book 1"), (await ShelfOf(restored).Newest(limit: 3)).Entries[^1].Value);
+        });
+
+        static IShelfGrain ShelfOf(IServiceProvider silo) =>
+            silo.GetRequiredService<IGrainFactory>().GetGrain<IShelfGrain>("a");
+    }
+
     private static Task SendAsync(IServiceProvider silo, string parcel, string label) =>
         silo.GetRequiredService<IGrainFactory>().GetGrain<IPostOfficeGrain>("a").Send(parcel, new(label));
 
@@ -53,7 +75,7 @@ public sealed class RestoredGrainTests : IDisposable
     private async Task RunAsync(bool isRestored, Func<IServiceProvider, Task> work)
     {
         using IHost host = await SampleApplication.StartAsync(_folder, $"{isRestored}", add: silo => silo
-            .AddParcels(isOpen: isRestored)
+            .AddParcels(isOpen: isRestored).AddOrleansRaftGrainStorage(AtomicCluster.Storage)
             .Configure<OrleansRaftSiloOptions>(options =>
                 (options.RestoreFrom, options.Backup.KeyFile) = (isRestored ? Backup : null, null)));
         try

@@ -268,6 +268,34 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
     }
 
     [Fact]
+    public async Task An_entry_whose_key_or_value_the_build_cannot_read_is_a_finding_unless_it_is_cleared()
+    {
+        var books = new CollectionAddress(new(new(Service, "", "pile", ""), "a"), "books");
+        (Generation live, Generation cleared) = (new(2, 0), new(1, 0));
+        _rows[$"{ClearedEntries.Root}{Service}/pile/a/books/{cleared}"] =
+            ClearedEntries.Encode(books.PrefixOf(cleared));
+        _rows[ProviderKeys.Describe(books.HeadKey)] = new CollectionHead(live, 1, 0, UInt128.MaxValue).Encode();
+        AddEntry(cleared, "secret", "[]");
+        AddEntry(live, 1, """{"Title":"a"}""");
+        Assert.Contains("0 snapshots, 1 entry.", await RehearseAsync(passes: true));
+
+        AddEntry(live, 2, """{"Title":["secret"]}""");
+        AddEntry(live, "secret", """{"Title":"a"}""");
+
+        string report = await RehearseAsync(passes: false);
+        Assert.Matches("FINDING  .*Book.* in 1 entry, such as pile/a", report);
+        Assert.Matches("FINDING  pile/books:key.* in 1 entry, such as pile/a", report);
+        Assert.DoesNotContain("secret", report);
+
+        void AddEntry(Generation generation, object key, string json)
+        {
+            byte[] whole = [.. books.PrefixOf(generation), .. Grains.Interfaces.IndexValues.Encode(key)];
+            byte[] row = new EntryRow(KeyDetails: default, Encoding.UTF8.GetBytes(json)).Encode();
+            _otherFamilies.Add(new BackupRow(CollectionAddress.Family, whole, row, 1, 0));
+        }
+    }
+
+    [Fact]
     public async Task A_backup_of_another_service_does_not_pass()
     {
         _rows[new StateAddress(Accounts with { Service = "other" }, "a").Path] = RecordHead.Inline("{}"u8, 0);
@@ -343,6 +371,7 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
             builder.UseOrleans(silo =>
                 silo.UseOrleansRaft().Configure<ClusterOptions>(cluster => cluster.ServiceId = Service)
                 .AddOrleansRaftTransactionalStateStorageAsDefault().AddOrleansRaftEventStoreAsDefault()
+                .AddOrleansRaftGrainStorage(AtomicCluster.Storage)
                 .AddStateIndex<Sum>("value", sum => sum.Value, unique: true)
                 .AddStateIndex<Account>("email", account => account.Email, unique: true));
             _host = builder.Build();

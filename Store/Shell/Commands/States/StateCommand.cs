@@ -23,6 +23,9 @@ internal sealed class StateCommand : ShellCommand
         state restore TYPE KEY [STATE] --version N [--if-version N]
         state restore TYPE KEY [STATE] --from FILE|PLACE [--at TIME] [--key-file FILE]
         state erase-history TYPE KEY
+        state erase TYPE KEY
+        state collections [TYPE [KEY]] [--limit N]
+        state entries TYPE KEY [NAME] [--reverse] [--limit N] [--after CURSOR]
         state indexes
         state query INDEX [CLASS] [--equals VALUE | --from VALUE --before VALUE] [--reverse] [--limit N]
         state count INDEX [CLASS] [--equals VALUE | --from VALUE --before VALUE]
@@ -38,20 +41,21 @@ internal sealed class StateCommand : ShellCommand
         --service and --provider choose among states that are named alike.
         history lists the versions, or prints one. restore --version writes one back, as a new version.
         erase-history deletes all versions of the grain's states except the present ones.
+        erase also clears the present states, and the grain's collections. entries prints each key and value as JSON.
         recorders lists the histories and feeds. A silo whose code still adds a stopped one adds it again when it starts.
         """;
 
     public override IReadOnlyList<string> Verbs { get; } =
     [
         "types", "list", "get", "put", "del", "history", "restore", "erase-history", "indexes", "query", "count", "check",
-        "rebuild", "drop", "recorders", "stop-history", "stop-feed", "resend-feed",
+        "rebuild", "drop", "recorders", "stop-history", "stop-feed", "resend-feed", "collections", "entries", "erase",
     ];
 
     public override IReadOnlyList<OptionSpec> Options { get; } =
     [
         OptionSpec.IfVersion, OptionSpec.KeyFile, new("version", TakesValue: false), new(KeySpelling.Option, TakesValue: false),
         new("reverse", TakesValue: false), new(KeySpelling.StoredOption, TakesValue: false),
-        .. new[] { "service", "provider", "limit", "file", "from", "at", "equals", "before", "namespace" }
+        .. new[] { "service", "provider", "limit", "file", "from", "at", "equals", "before", "namespace", "after" }
             .Select(name => new OptionSpec(name, true, IsPath: name == "file")),
     ];
 
@@ -61,16 +65,18 @@ internal sealed class StateCommand : ShellCommand
     {
         "types" or "indexes" or "recorders" => (1, 1),
         "stop-history" or "stop-feed" or "resend-feed" => (2, 2),
-        "erase-history" => (3, 3),
+        "erase-history" or "erase" => (3, 3),
+        "collections" => (1, 3),
         "list" or "query" or "count" or "check" or "rebuild" or "drop" => (2, 3),
         "put" when !arguments.Has("file") => (4, 5),
-        "get" or "put" or "del" or "history" or "restore" => (3, 4),
+        "get" or "put" or "del" or "history" or "restore" or "entries" => (3, 4),
         _ => ArgumentCount,
     };
 
     public override Choices ChoicesAfter(IReadOnlyList<Word> arguments) => (arguments is [var verb] ? VerbOf(verb) : null) switch
     {
         "list" or "get" or "put" or "del" or "history" or "restore" or "erase-history" => new([], NameKind.StateType),
+        "collections" or "entries" or "erase" => new([], NameKind.StateType),
         "stop-history" => new([], NameKind.HistoryClass),
         "stop-feed" or "resend-feed" => new([], NameKind.FeedClass),
         _ => base.ChoicesAfter(arguments),
@@ -98,6 +104,7 @@ internal sealed class StateCommand : ShellCommand
         var history = new HistoryActions(context, arguments, cancellationToken);
         var queries = new IndexQueryActions(context, arguments, cancellationToken);
         var recorders = new RecorderActions(context, arguments, cancellationToken);
+        var collections = new CollectionViews(context, arguments, cancellationToken);
         string? verb = VerbOf(arguments);
         Func<Task> run = verb switch
         {
@@ -109,6 +116,9 @@ internal sealed class StateCommand : ShellCommand
             "history" => history.ShowAsync,
             "restore" => arguments.Has("version") ? history.RestoreAsync : edits.RestoreAsync,
             "erase-history" => history.EraseAsync,
+            "erase" => new EraseAction(context, arguments, cancellationToken).RunAsync,
+            "collections" => collections.ListAsync,
+            "entries" => collections.ListEntriesAsync,
             "indexes" => indexes.ListAsync,
             "query" => queries.ListAsync,
             "count" => queries.CountAsync,
@@ -135,6 +145,9 @@ internal sealed class StateCommand : ShellCommand
         "del" => [.. s_grainOptions, "if-version"],
         "history" => [.. s_grainOptions, "limit", "version", "at"],
         "erase-history" => s_grainOptions,
+        "erase" => ["service", KeySpelling.Option, KeySpelling.StoredOption],
+        "collections" => [.. OptionsOf("erase"), "limit"],
+        "entries" => [.. OptionsOf("collections"), "reverse", "after"],
         "restore" => [.. s_grainOptions, "if-version", "version", "from", "at", "key-file"],
         "query" => ["service", "equals", "from", "before", "limit", "reverse", KeySpelling.Option],
         "count" => ["service", "equals", "from", "before"],

@@ -54,8 +54,14 @@ internal sealed class StoredKeyCheck(ShellContext context, CommandArguments argu
 
     private string NameOf(byte[] key) => $"{Fields.Of(_type)}/{Fields.Of(key)}";
 
-    private ValueTask<bool> IsStoredAsync(byte[] key) => new StateBrowser(context.Store).ListAsync(
-        StateWords.FilterOf(arguments, key, words: 1) with { Type = StateWords.IdOf(arguments[typeAt]) }, keysOnly: true, token: token).AnyAsync(token);
+    private async ValueTask<bool> IsStoredAsync(byte[] key)
+    {
+        string type = StateWords.IdOf(arguments[typeAt]);
+        StateFilter grain = StateWords.FilterOf(arguments, key, words: 1) with { Type = type };
+        return await new StateBrowser(context.Store).ListAsync(grain, keysOnly: true, token: token).AnyAsync(token)
+            || await new CollectionBrowser(context.Store)
+                .ListOfGrainAsync(grain.Service, type, grain.Key!, name: null, token).AnyAsync(token);
+    }
 
     private async Task<GrainKeyKind?> FindKindAsync()
     {

@@ -24,7 +24,7 @@ internal sealed class CompiledSilo : IDisposable, ILogger<StartRefusal>
         .. new[]
         {
             typeof(Grain), typeof(PersistentStateAttribute), typeof(CompiledSilo), typeof(IClusterClient),
-            typeof(DurableGrain),
+            typeof(DurableGrain), typeof(Grains.Interfaces.PersistentDictionaryAttribute),
         }.Select(type => MetadataReference.CreateFromFile(type.Assembly.Location)),
     ];
 

@@ -15,6 +15,9 @@ internal static class UsageReader
     /// <summary>A key's prefix is at most so much longer than the one that was asked for.</summary>
     private const int MaxAddedBytes = 256;
 
+    /// <summary>Has the entries of grains' collections.</summary>
+    private const ColumnFamily EntryFamily = ColumnFamily.Lock;
+
     /// <summary>Call it within the replica's turn.</summary>
     public static async Task AnswerAsync(Replica replica, RequestInput input, UsageRequest asked)
     {
@@ -60,29 +63,39 @@ internal static class UsageReader
     {
         GroupDescriptor group = replica.State.Descriptor;
         using IRowView rows = replica.State.Rows.Lend();
-        if (SumWhole(rows, group, prefix, from) is { } whole) return whole;
+        if (from is { Family: ColumnFamily.Default, Key: [] } && FindSolePrefix(group, prefix) is { } sole)
+            return SumWhole(rows, group, sole);
         return replica.State.Rows.OnDisk is { } disk
             ? await replica.TryReadAsync(disk, () => Scan(rows, group, prefix, from, MaxBytes))
             : Scan(rows, group, prefix, from, long.MaxValue);
     }
 
     /// <summary>Most groups of a large store lie within one prefix, and their totals are known. Else null.</summary>
-    private static UsagePage? SumWhole(IRowView rows, GroupDescriptor group, byte[] prefix, UsagePlace from)
+    private static byte[]? FindSolePrefix(GroupDescriptor group, byte[] prefix)
     {
-        if (from.Key is not [] || from.Family != default || !group.Start.AsSpan().StartsWith(prefix)) return null;
+        if (!group.Start.AsSpan().StartsWith(prefix)) return null;
         byte[] listed = group.Start[..LengthOfPrefix(group.Start, prefix.Length, out bool isClosed)];
-        return isClosed && group.End.AsSpan().StartsWith(listed)
-            ? new UsagePage(group.RangeVersion, rows.KeyValueBytes, [.. Enum.GetValues<ColumnFamily>()
-                .Where(family => rows.CountOf(family) > 0)
-                .Select(family => new PrefixRows(listed, family, rows.CountOf(family), rows.BytesOf(family)))])
-            : null;
+        return isClosed && group.End.AsSpan().StartsWith(listed) ? listed : null;
+    }
+
+    /// <summary>A family in which entries may lie among other rows is left to the next pages.</summary>
+    private static UsagePage SumWhole(IRowView rows, GroupDescriptor group, byte[] listed)
+    {
+        bool areEntries = StateSplits.AreAmongEntries(group.Start, group.End);
+        bool isMixed = !areEntries && listed.AsSpan().StartsWith(StateSplits.Root) && rows.CountOf(EntryFamily) > 0;
+        PrefixRows[] sums = [.. Enum.GetValues<ColumnFamily>()
+            .Where(family => rows.CountOf(family) > 0 && !(isMixed && family == EntryFamily))
+            .Select(family => new PrefixRows(listed, family, rows.CountOf(family), rows.BytesOf(family),
+                areEntries && family == EntryFamily ? rows.BytesOf(family) : 0))];
+        return new UsagePage(group.RangeVersion, rows.KeyValueBytes, sums, isMixed ? new(EntryFamily, []) : null);
     }
 
     private static UsagePage Scan(IRowView rows, GroupDescriptor group, byte[] prefix, UsagePlace from, long maxBytes)
     {
         List<PrefixRows> found = [];
         (long allRows, long allBytes) = (0, 0);
-        for (ColumnFamily family = from.Family; (int)family < IRows.Families; family++)
+        int families = FindSolePrefix(group, prefix) is null ? IRows.Families : (int)EntryFamily + 1;
+        for (ColumnFamily family = from.Family; (int)family < families; family++)
         {
             using IRowCursor cursor = rows.Cursor(family);
             bool isOnRow = cursor.SeekAtOrAfter(family == from.Family && from.Key is not [] ? from.Key : prefix);
@@ -90,15 +103,17 @@ internal static class UsageReader
             {
                 if (IsFull() || found.Count == MaxPrefixes) return Page(new UsagePlace(family, cursor.Key.ToArray()));
                 byte[] listed = PrefixOf(cursor).ToArray();
-                (long rowsBefore, long bytesBefore) = (allRows, allBytes);
+                (long rowsBefore, long bytesBefore, long entryBytes) = (allRows, allBytes, 0);
                 do
                 {
-                    (allRows, allBytes) = (allRows + 1, allBytes + cursor.Key.Length + cursor.ValueBytes);
+                    long bytes = cursor.Key.Length + cursor.ValueBytes;
+                    (allRows, allBytes) = (allRows + 1, allBytes + bytes);
+                    if (family == EntryFamily && StateSplits.IsEntry(cursor.Key.Span)) entryBytes += bytes;
                     isOnRow = cursor.MoveNext();
                 }
                 while (isOnRow && !IsFull() && cursor.Key.Span.StartsWith(listed)
                     && PrefixOf(cursor).Length == listed.Length);
-                found.Add(new PrefixRows(listed, family, allRows - rowsBefore, allBytes - bytesBefore));
+                found.Add(new PrefixRows(listed, family, allRows - rowsBefore, allBytes - bytesBefore, entryBytes));
             }
         }
         return Page(next: null);
