@@ -108,6 +108,25 @@ public sealed partial class ApplicationTests
     }
 
     [Fact]
+    public async Task Collections_and_their_entries_are_listed_in_pages()
+    {
+        await Shop.AddLedgerAsync(Store);
+        var kind = Assert.Single((await Api.GetAsync("/raft/v1/collection-types"))["rows"]!.AsArray())!;
+        Assert.Equal("account ledger shop", $"{kind["type"]} {kind["name"]} {kind["service"]}");
+        var grain = Assert.Single((await Api.GetAsync("/raft/v1/collections?type=account"))["rows"]!.AsArray())!;
+        Assert.Equal("ada 60", $"{grain["key"]} {grain["count"]}");
+
+        const string Entries = "/raft/v1/entries?type=account&key=ada&reverse&limit=59";
+        var first = await Api.GetAsync(Entries);
+        Assert.Equal("60 60 59", $"{first["count"]} {first["rows"]![0]!["key"]} {first["rows"]!.AsArray().Count}");
+        var last = await Api.GetAsync($"{Entries}&after={first["next"]}");
+        Assert.Equal("""{"Amount":1}""", $"{Assert.Single(last["rows"]!.AsArray())!["json"]}");
+        Assert.Null(last["next"]);
+        Assert.Equal("0", $"{(await Api.GetAsync("/raft/v1/entries?type=account&key=bob"))["count"]}");
+        Assert.Equal(404, (await Api.SendAsync($"GET {Entries}&name=other")).Status);
+    }
+
+    [Fact]
     public async Task A_dead_letter_is_resent_and_discarded()
     {
         string body = await Shop.AddDeadLetterAsync(Store);

@@ -78,6 +78,13 @@ public sealed partial class PageTests
         await Expect(Page.GetByText("No call waits as a dead letter.")).ToBeVisibleAsync();
         await Shop.AddDeadCallAsync(store);
 
+        await Shop.AddLedgerAsync(store);
+        foreach (string link in (string[])["Collections", "account", "ada", "Highest first"])
+            await Link(link).ClickAsync();
+        await Expect(Page.GetByText("""{"Amount":60}""")).ToBeVisibleAsync();
+        await Link("Next page").ClickAsync();
+        await Expect(Page.GetByText("""{"Amount":1}""")).ToBeVisibleAsync();
+
         var move = new MoveRows(store, new RecordStore(store), new MoveKeys("elsewhere", "Default"));
         await store.PutAsync(move.Keys.Stage, new[] { (byte)MoveStage.Moving });
         await move.WriteAccountAsync(new("copying", DateTimeOffset.UtcNow, [("visited", 700), ("failed", 0)], []), default);

@@ -113,7 +113,7 @@ public sealed partial class PageTests(EmbeddedSite site) : BrowserTest, IClassFi
                 ("groups?group=g2", "Replicas"),
             ("data", "Grain types"), ("data?type=account", "States of account"), ("data?show=jobs", "Background jobs"),
             ("data?show=streams", "Dead letters"), ("data?show=calls", "Dead letters of calls"),
-            ("space", "Store directories"),
+            ("data?show=collections&type=account&key=ada", "Entries of account/ada"), ("space", "Store directories"),
         ];
         foreach ((string place, string heading) in views)
         {

@@ -49,6 +49,22 @@ internal sealed class Shop : IAsyncDisposable
         return $$"""{"service":"shop","id":"{{call.Id}}"}""";
     }
 
+    /// <summary>Gives the account "ada" a ledger with the keys 1 to 60.</summary>
+    public static async Task AddLedgerAsync(IKeyValueStore store)
+    {
+        var ledger = new HeldCollection(
+            new RecordStore(store), new CollectionPlaces(store), new(AddressOf("account", "ada"), "ledger"));
+        var changes = new EntryChanges();
+        foreach (int number in Enumerable.Range(1, 60))
+        {
+            var entry = new EntryRow(KeyDetails: default, Encoding.UTF8.GetBytes($$"""{"Amount":{{number}}}"""));
+            changes.Add(Grains.Interfaces.IndexValues.Encode(number), new EntryChange(entry.Encode()));
+        }
+        var plan = new WritePlan();
+        await new EntryPlanner(ledger, (_, change) => new(change.Row!)).PlanAsync(plan, changes, mayGuess: false);
+        Assert.Null(await plan.CommitAsync(store, default));
+    }
+
     public static StateAddress AddressOf(string type, string key) => new(new("shop", "Default", type, "state"), key);
 
     public async Task WriteAsync(StateAddress state, string json) => await _states.ChangeAsync(state,

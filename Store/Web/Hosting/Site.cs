@@ -78,7 +78,7 @@ internal sealed partial class Site(Backend backend, Gate gate, RequestMemory mem
         [
             .. new KeyRoutes(backend).All, TransactionRoute.Of(backend),
             new WatchRoute(backend, lifetime.ApplicationStopping).Route,
-            .. new StateRoutes(backend, names).All, .. new IndexRoutes(names).All,
+            .. new StateRoutes(backend, names).All, .. new IndexRoutes(names).All, .. new CollectionRoutes(names).All,
             .. HistoryRoutes.All, RecordersRoute.Route, .. new ProviderRoutes(backend, names).All,
             .. new ClusterRoutes(backend, watch).All, .. new ActivityRoute(backend, watch).All,
             new UsageRoute(backend, lifetime.ApplicationStopping).Route,

@@ -3,6 +3,7 @@
 import { offerAction } from "./actions.js";
 import { get } from "./api.js";
 import { calls } from "./calls.js";
+import { collections } from "./collections.js";
 import { h } from "./dom.js";
 import { bytesOf, date, duration, number, show, size } from "./format.js";
 import { indexes } from "./indexes.js";
@@ -11,7 +12,7 @@ import { keys } from "./keys.js";
 import { address, button, card, pager, quiet, row, table, tabs } from "./parts.js";
 import { keyOf, states } from "./states.js";
 
-const PARTS = { states, indexes, reminders, streams, calls, locks, jobs, moves, keys };
+const PARTS = { states, collections, indexes, reminders, streams, calls, locks, jobs, moves, keys };
 
 /** @param {Cluster} cluster @param {Place} place */
 export async function data(cluster, place) {
