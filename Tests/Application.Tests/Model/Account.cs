@@ -1,3 +1,5 @@
+using Orleans.Raft.Extensions;
+
 namespace Orleans.Raft.Application.Tests;
 
 /// <summary>The model of one grain. Not thread-safe.</summary>
@@ -6,6 +8,10 @@ internal sealed class Account(string key, GrainId id)
     public string Key => key;
 
     public GrainId Id => id;
+
+    public string StoredType => ProviderKeys.Part(id.Type.AsSpan());
+
+    public string StoredKey => ProviderKeys.Part(id.Key.AsSpan());
 
     public Stored Stored { get; private set; } = Stored.Initial;
 

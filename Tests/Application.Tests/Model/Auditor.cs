@@ -1,5 +1,8 @@
+using System.Text;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.KeyValue;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Application.Tests;
@@ -91,7 +94,20 @@ internal sealed class Auditor(ClosedSilos silos, LedgerClass ledger, string pref
             await ReadNumberAsync(reader, Names.CountOf(account.Key)),
             await reader.Kv().GetText(Names.LastOf(account.Key)),
             await ReadNumberAsync(reader, Names.StockOf(account.Key)),
-            string.Join(' ', reminders.Reminders.Select(reminder => reminder.ReminderName).Order()));
+            string.Join(' ', reminders.Reminders.Select(reminder => reminder.ReminderName).Order()),
+            ledger.Collects ? await ReadEntriesAsync(account) : "");
+    }
+
+    private async Task<string> ReadEntriesAsync(Account account)
+    {
+        var browser = new CollectionBrowser(silos.Silo.Get<IKeyValueStore>().ForProviders());
+        if (await browser.ListOfGrainAsync(service: null, account.StoredType, account.StoredKey, Lines.Name, default)
+            .SingleOrDefaultAsync() is not { } lines) return "";
+        string[] entries = await browser.ReadAsync(lines, EntrySpan.All(isDescending: false), limit: 0, default)
+            .Select(entry => $"{KeyItems.Describe(entry.Key.Span)}={Encoding.UTF8.GetString(entry.Value.Span)}")
+            .ToArrayAsync();
+        Same(entries.Length, lines.Head.Count, $"the stored count of {account.Key}");
+        return string.Join(' ', entries);
     }
 
     /// <summary>Leaves out the writes that have changed nothing, because an atomic call may skip those.</summary>

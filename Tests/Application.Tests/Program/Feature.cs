@@ -26,6 +26,9 @@ internal enum Feature
     StagedCalls,
     RefusedCalls,
     Exceptions,
+    Collections,
+    CollectionClears,
+    Erasures,
 
     // How a script is started.
     PlainCalls,

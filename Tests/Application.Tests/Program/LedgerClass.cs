@@ -24,6 +24,16 @@ internal abstract class LedgerClass
 
     public abstract Rules Rules { get; }
 
+    /// <summary>Whether the accounts' grains have a collection.</summary>
+    public bool Collects { get; private set; }
+
+    public LedgerClass WithCollection()
+    {
+        var collecting = (LedgerClass)MemberwiseClone();
+        collecting.Collects = true;
+        return collecting;
+    }
+
     public abstract void AddRules(ISiloBuilder silo);
 
     public abstract IScriptedGrain GetGrain(IGrainFactory grains, string account);
@@ -65,7 +75,7 @@ internal sealed class LedgerClass<T> : LedgerClass where T : Ledger, new()
     }
 
     public override IScriptedGrain GetGrain(IGrainFactory grains, string account) =>
-        grains.GetGrain<IScriptedGrain<T>>(account);
+        Collects ? grains.GetGrain<ICollectingGrain<T>>(account) : grains.GetGrain<IScriptedGrain<T>>(account);
 
     public override async Task<Facts?> ReadAsync(IServiceProvider silo, GrainId grain)
     {
@@ -85,9 +95,13 @@ internal sealed class LedgerClass<T> : LedgerClass where T : Ledger, new()
     public override Task<Dictionary<string, Facts>> QueryAsync(IGrainStates states, string index, string prefix) =>
         CollectAsync(states.Index<T>(index).RangeAsync(prefix, $"{prefix}~"));
 
-    public override Task<Dictionary<string, Facts>> ListAsync(IGrainStates states, string prefix) => CollectAsync(states
-        .ListAsync<IScriptedGrain<T>, T>(StateName)
-        .Where(found => $"{found.Id.Key}".StartsWith(prefix, StringComparison.Ordinal)));
+    public override Task<Dictionary<string, Facts>> ListAsync(IGrainStates states, string prefix)
+    {
+        IAsyncEnumerable<StoredState<T>> all = Collects
+            ? states.ListAsync<ICollectingGrain<T>, T>(StateName)
+            : states.ListAsync<IScriptedGrain<T>, T>(StateName);
+        return CollectAsync(all.Where(found => $"{found.Id.Key}".StartsWith(prefix, StringComparison.Ordinal)));
+    }
 
     public override async Task<Facts?[]> ReadHistoryAsync(IGrainStates states, GrainId grain) =>
         await states.ListVersionsAsync<T>(grain, StateName)

@@ -72,6 +72,10 @@ public sealed record Script([property: Id(0)] string Id)
     [Id(19)]
     public int TriedTickets { get; init; }
 
+    /// <summary>The changes of the collection, as in <c>3=17 5= clear</c>. A key without a value is removed.</summary>
+    [Id(20)]
+    public string? Edits { get; init; }
+
     public override string ToString() => string.Join(' ', GetType().GetProperties()
         .Select(member => (member.Name, Value: member.GetValue(this)))
         .Where(member => member.Value is not (null or 0 or false or Dictionary<string, decimal>))
@@ -79,8 +83,9 @@ public sealed record Script([property: Id(0)] string Id)
 }
 
 /// <summary>The grain's two states as the method has left them.</summary>
+/// <param name="Lines">What the method has read from its collection, before it has written its changes.</param>
 [GenerateSerializer]
-public sealed record Reply([property: Id(0)] int Balance, [property: Id(1)] int Points);
+public sealed record Reply([property: Id(0)] int Balance, [property: Id(1)] int Points, [property: Id(2)] string Lines);
 
 /// <summary>The names that the silos, the grains and the model share.</summary>
 internal static class Names

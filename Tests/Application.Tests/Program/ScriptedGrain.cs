@@ -34,13 +34,31 @@ public interface IScriptedGrain : IScripted, IGrainWithStringKey
 
 public interface IScriptedGrain<TLedger> : IScriptedGrain;
 
-/// <summary>An account that does what its scripts say.</summary>
+public interface ICollectingGrain<TLedger> : IScriptedGrain;
+
 [GrainType("scripted`1")]
-internal sealed class ScriptedGrain<TLedger>(
+internal sealed class BareGrain<TLedger>(
     [PersistentState("ledger")] IPersistentState<TLedger> ledger,
     [PersistentState("points", Names.PointStorage)] IPersistentState<Counter> points,
     IKeyValueStore store,
-    Observations observed) : Grain, IScriptedGrain<TLedger>, IRemindable
+    Observations observed)
+    : ScriptedGrain<TLedger>(ledger, points, lines: null, store, observed), IScriptedGrain<TLedger>
+    where TLedger : Ledger;
+
+/// <summary>A collection changes every commit of its grain, so only some applications have one.</summary>
+[GrainType("collecting`1")]
+internal sealed class CollectingGrain<TLedger>(
+    [PersistentState("ledger")] IPersistentState<TLedger> ledger,
+    [PersistentState("points", Names.PointStorage)] IPersistentState<Counter> points,
+    [PersistentDictionary(Lines.Name)] IPersistentDictionary<int, int> lines,
+    IKeyValueStore store,
+    Observations observed) : ScriptedGrain<TLedger>(ledger, points, lines, store, observed), ICollectingGrain<TLedger>
+    where TLedger : Ledger;
+
+/// <summary>An account that does what its scripts say.</summary>
+internal abstract class ScriptedGrain<TLedger>(IPersistentState<TLedger> ledger, IPersistentState<Counter> points,
+    IPersistentDictionary<int, int>? lines, IKeyValueStore store, Observations observed)
+    : Grain, IScriptedGrain, IRemindable
     where TLedger : Ledger
 {
     public static readonly TimeSpan ReminderPeriod = TimeSpan.FromMilliseconds(200);
@@ -114,6 +132,7 @@ internal sealed class ScriptedGrain<TLedger>(
         run.CountStart();
         Change(script);
         Stage(script);
+        string seen = lines is null ? "" : await Lines.ReadAsync(lines);
         if (script.TriedTickets > 0)
             await this.TryStageIncrementAsync(Names.StockOf(Key), -script.TriedTickets, min: 0);
         if (script.CallsTally)
@@ -123,7 +142,7 @@ internal sealed class ScriptedGrain<TLedger>(
         if (script.Clears) await ledger.ClearStateAsync(CancellationToken.None);
         else if (script is { Writes: true, Points: 0 }) await ledger.WriteStateAsync(CancellationToken.None);
         else if (script.Writes) await this.WriteStatesAsync(ledger, points);
-        return new Reply(ledger.State.Balance, points.State.Value);
+        return new Reply(ledger.State.Balance, points.State.Value, seen);
     }
 
     private void Change(Script script)
@@ -135,6 +154,7 @@ internal sealed class ScriptedGrain<TLedger>(
         state.Email = script.Email ?? state.Email;
         state.Life = script.Life ?? state.Life;
         points.State.Value += script.Points;
+        if (lines is not null) Lines.Follow(script.Edits, lines.Set, lines.Remove, lines.Clear);
     }
 
     private void Stage(Script script)

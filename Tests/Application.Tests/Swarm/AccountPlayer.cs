@@ -1,5 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
+using Orleans.Raft.Server;
 using Orleans.Storage;
 
 namespace Orleans.Raft.Application.Tests;
@@ -79,11 +81,22 @@ internal sealed class AccountPlayer(
         await _caller.GrainOf(step.Caller).Ping();
         // An ordinary method learns only of changes to the states that it writes.
         bool changesPoints = step.Way != Feature.PlainCalls && switches.Draw(Feature.SecondState);
-        await ChangeFromOutsideAsync(changesPoints);
+        bool noticesLines = step.Way != Feature.PlainCalls || step.Script.Edits is not null;
+        if (noticesLines && switches.Draw(Feature.Collections)) await ClearLinesFromOutsideAsync();
+        else await ChangeFromOutsideAsync(changesPoints);
 
         Outcome outcome = await _caller.CallAsync(step);
         bool isRepeatedByCaller = step.Way is Feature.AtomicCalls or Feature.NamedCalls;
         if (isRepeatedByCaller || outcome.Ending != Ending.Outdated) RequireModel(step, outcome);
+    }
+
+    private async Task ClearLinesFromOutsideAsync()
+    {
+        log($"a duplicate activation of {account.Key} clears its collection");
+        StateRows rows = silos.Silo.Get<SiloStates>().Rows;
+        await new CollectionBrowser(rows.Store)
+            .EraseAsync(rows.Service, account.StoredType, account.StoredKey, default);
+        account.Apply(new Script("outside") { Edits = Lines.Clear });
     }
 
     private async Task ChangeFromOutsideAsync(bool changesPoints)

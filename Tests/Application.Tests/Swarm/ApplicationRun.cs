@@ -34,6 +34,7 @@ internal sealed class ApplicationRun
         _switches = new Switches(application, stream: 0);
         Rules rules = DrawRules();
         _ledger = LedgerClass.All.Single(ledger => ledger.Rules == rules);
+        if (_switches.IsOn(Feature.Collections)) _ledger = _ledger.WithCollection();
         _auditor = new Auditor(silos, _ledger, _prefix);
         _players = [.. Enumerable.Range(1, Players).Select(number => NewPlayer($"{number}", number))];
         _holder = NewPlayer("holder", Players + 1);
@@ -150,9 +151,24 @@ internal sealed class ApplicationRun
             if (_switches.IsOn(Feature.Events)) await _auditor.CompareEventsAsync(account);
             if (_switches.IsOn(Feature.Feed)) await _auditor.CompareFeedAsync(account);
             if (_switches.IsOn(Feature.History)) await _auditor.CompareHistoryAsync(account, DrawReader());
-            if (_switches.IsOn(Feature.History)) await _silos.Silo.Get<IGrainStates>().EraseHistoryAsync(account.Id);
+            await EraseAsync(account);
         }
+        await _auditor.CompareRowsAsync(Accounts, DrawReader());
         await _silos.Silo.Get<IKeyValueStore>().DeleteRangeAsync(KeyRange.Prefix(_prefix));
+    }
+
+    private async Task EraseAsync(Account account)
+    {
+        IGrainStates states = _silos.Silo.Get<IGrainStates>();
+        if (_switches.Draw(Feature.Erasures, chance: 1))
+        {
+            await states.EraseAsync(account.Id);
+            account.Become(account.Stored with { Points = 0, Entries = "" });
+        }
+        else if (_switches.IsOn(Feature.History))
+        {
+            await states.EraseHistoryAsync(account.Id);
+        }
     }
 
     private async Task RemoveLedgerAsync(AccountPlayer player)

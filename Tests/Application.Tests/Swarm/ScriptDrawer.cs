@@ -66,7 +66,16 @@ internal sealed class ScriptDrawer(Switches switches, Account account, string pr
         StagesRefusedCall = switches.Draw(Feature.RefusedCalls, 0.3),
         Reminder = switches.Draw(Feature.Reminders) ? $"reminder-{Random.Next(3)}" : null,
         RemovesReminder = Random.Next(3) == 0,
+        Edits = switches.Draw(Feature.Collections, 0.7)
+            ? string.Join(' ', Enumerable.Range(0, Random.Next(1, 9)).Select(_ => DrawEdit()))
+            : null,
     };
+
+    private string DrawEdit()
+    {
+        if (switches.Draw(Feature.CollectionClears, 0.05)) return Lines.Clear;
+        return $"{Random.Next(-3, 12)}={(Random.Next(4) == 0 ? "" : Random.Next(1, 1000))}";
+    }
 
     /// <summary>
     /// Most scripts keep the size, so that their write can be a patch. A state has about 300 further bytes.
