@@ -30,7 +30,17 @@ public interface IAccount : IGrainWithStringKey
     Task Capture(string name, string receiver);
 
     Task<AccountState> Read();
+
+    /// <summary>Lists the changes of the balance by their numbers, the newest first.</summary>
+    /// <param name="cursor">The <c>Next</c> of the previous page; null for the first.</param>
+    Task<EntryPage<long, Booking>> ReadLedger(int limit, string? cursor);
 }
+
+/// <summary>One change of an account's balance.</summary>
+/// <param name="Balance">The balance afterwards.</param>
+[GenerateSerializer, Alias("Wallet.Booking")]
+public sealed record Booking(
+    [property: Id(0)] string Reason, [property: Id(1)] decimal Amount, [property: Id(2)] decimal Balance);
 
 [GenerateSerializer, Alias("Wallet.AccountState")]
 public sealed class AccountState
@@ -51,4 +61,8 @@ public sealed class AccountState
     /// <summary>Why a transfer last came back; null if none has.</summary>
     [Id(3)]
     public string? LastRefusal { get; set; }
+
+    /// <summary>The number of the ledger's newest entry.</summary>
+    [Id(4)]
+    public long LastBooking { get; set; }
 }

@@ -4,8 +4,9 @@ namespace Wallet;
 
 /// <summary>No method writes its state or undoes a change. An atomic call does both for it.</summary>
 [GrainType("wallet-account")]
-public sealed class AccountGrain([PersistentState("account")] IPersistentState<AccountState> account)
-    : Grain, IAccount, IRemindable
+public sealed class AccountGrain(
+    [PersistentState("account")] IPersistentState<AccountState> account,
+    [PersistentDictionary("ledger")] IPersistentDictionary<long, Booking> ledger) : Grain, IAccount, IRemindable
 {
     private static readonly TimeSpan s_holdTime = TimeSpan.FromDays(3);
 
@@ -21,13 +22,13 @@ public sealed class AccountGrain([PersistentState("account")] IPersistentState<A
     public Task<decimal> Deposit(decimal amount)
     {
         RequireValid(amount);
-        State.Balance += amount;
+        Book("deposit", amount);
         return Task.FromResult(State.Balance);
     }
 
     public Task<decimal> Transfer(string receiver, decimal amount)
     {
-        Take(amount);
+        Take($"transfer to {receiver}", amount);
         Send(receiver, amount);
         return Task.FromResult(State.Balance);
     }
@@ -36,14 +37,14 @@ public sealed class AccountGrain([PersistentState("account")] IPersistentState<A
     {
         // Only the report of a refusal has one, so a direct call of this method refunds nothing.
         CallRefusal refusal = AtomicCall.Refusal ?? throw new InvalidOperationException("No transfer was refused.");
-        State.Balance += amount;
+        Book("refund", amount);
         State.LastRefusal = refusal.Message;
         return Task.CompletedTask;
     }
 
     public Task Hold(string name, decimal amount)
     {
-        Take(amount);
+        Take($"hold {name}", amount);
         if (!State.Holds.TryAdd(name, amount)) throw new InvalidOperationException("That hold exists already.");
         this.StageReminder(name, s_holdTime, period: TimeSpan.FromHours(1));
         return Task.CompletedTask;
@@ -60,9 +61,12 @@ public sealed class AccountGrain([PersistentState("account")] IPersistentState<A
 
     public Task<AccountState> Read() => Task.FromResult(State);
 
+    public Task<EntryPage<long, Booking>> ReadLedger(int limit, string? cursor) =>
+        ledger.PageAsync(limit, cursor, descending: true);
+
     public Task ReceiveReminder(string reminderName, TickStatus status) => this.RunAtomicAsync(() =>
     {
-        if (State.Holds.Remove(reminderName, out decimal amount)) State.Balance += amount;
+        if (State.Holds.Remove(reminderName, out decimal amount)) Book($"end of hold {reminderName}", amount);
         this.StageReminderRemoval(reminderName);
         return Task.CompletedTask;
     });
@@ -71,10 +75,16 @@ public sealed class AccountGrain([PersistentState("account")] IPersistentState<A
         GrainFactory.GetGrain<IAccount>(receiver), other => other.Deposit(amount),
         ifRefused: (IAccount self) => self.Refund(amount));
 
-    private void Take(decimal amount)
+    private void Book(string reason, decimal amount)
+    {
+        State.Balance += amount;
+        ledger.Set(++State.LastBooking, new Booking(reason, amount, State.Balance));
+    }
+
+    private void Take(string reason, decimal amount)
     {
         RequireValid(amount);
-        State.Balance -= amount;
+        Book(reason, -amount);
         if (State.Balance < 0) throw new InvalidOperationException("Not enough money.");
     }
 

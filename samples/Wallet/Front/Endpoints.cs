@@ -5,7 +5,7 @@ namespace Wallet;
 /// <summary>The wallet's HTTP API. It has no logins, so it must not be reachable by strangers.</summary>
 public sealed class Endpoints
 {
-    private const int MaxKeyLength = 255;
+    private const int MaxKeyLength = 255, LedgerPage = 10;
 
     private static readonly TimeSpan s_keyLifetime = TimeSpan.FromDays(7);
 
@@ -17,6 +17,7 @@ public sealed class Endpoints
     {
         IGrainFactory grains = app.Services.GetRequiredService<IGrainFactory>();
         app.MapGet("/accounts/{id}", (string id) => Account(id).Read());
+        app.MapGet("/accounts/{id}/ledger", (string id, string? cursor) => ReadLedgerAsync(Account(id), cursor));
         app.MapGet("/owners/{owner}/accounts", (string owner, IGrainStates states) => states
             .Index<AccountState>(AccountState.ByOwner).FindAllAsync(owner).Select(found => found.Id.Key.ToString()));
         app.MapPost("/accounts/{id}", (string id, string owner, HttpContext http) =>
@@ -31,6 +32,18 @@ public sealed class Endpoints
             OnceAsync(http, () => Account(id).Capture(hold, to)));
 
         IAccount Account(string id) => grains.GetGrain<IAccount>(id);
+    }
+
+    private static async Task<IResult> ReadLedgerAsync(IAccount account, string? cursor)
+    {
+        try
+        {
+            return Results.Ok(await account.ReadLedger(LedgerPage, cursor));
+        }
+        catch (ArgumentException)
+        {
+            return Results.Text("The cursor must be the 'next' of a page.", statusCode: 400);
+        }
     }
 
     /// <summary>Makes a call under the request's key, so that a client can repeat the request for a week.</summary>

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Mvc.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
+using Orleans.Raft.Grains.Interfaces;
 using Orleans.TestingHost;
 
 namespace Wallet.Tests;
@@ -58,6 +59,25 @@ public sealed class WalletTests(WalletTests.Hosts hosts) : IClassFixture<WalletT
         await hosts.AdvanceTimeAsync(TimeSpan.FromDays(1));
         Assert.Equal((70, 31), ((await ReadAsync(ada)).Balance, (await ReadAsync(shop)).Balance));
         await PostAsync($"{ada}/holds/hotel/capture?to={shop}", status: HttpStatusCode.UnprocessableEntity);
+    }
+
+    [Fact]
+    public async Task The_ledger_has_each_change_of_the_balance_and_nothing_of_a_refused_call()
+    {
+        string ada = await OpenAsync("ada", 100);
+        for (int amount = 1; amount <= 10; amount++) await PostAsync($"{ada}/deposits?amount={amount}");
+        await PostAsync($"{ada}/holds/car?amount=9000", status: HttpStatusCode.UnprocessableEntity);
+        await PostAsync($"{ada}/holds/book?amount=5", status: HttpStatusCode.NoContent);
+
+        EntryPage<long, Booking> newest = await ReadLedgerAsync(cursor: null);
+        EntryPage<long, Booking> oldest = await ReadLedgerAsync(newest.Next);
+
+        Assert.Equal(new(12, new Booking("hold book", -5, 150)), newest.Entries[0]);
+        Assert.Equal([new Booking("deposit", 1, 101), new("deposit", 100, 100)], oldest.Entries.Select(e => e.Value));
+        Assert.Null(oldest.Next);
+
+        async Task<EntryPage<long, Booking>> ReadLedgerAsync(string? cursor) =>
+            (await hosts.Client.GetFromJsonAsync<EntryPage<long, Booking>>($"/accounts/{ada}/ledger?cursor={cursor}"))!;
     }
 
     private async Task<string> OpenAsync(string name, int balance)
