@@ -30,6 +30,8 @@ internal static class BenchCommands
         GrainStateCommand.CreateStep<CartSilo>(CartSilo.StepName, (silo, token) => silo.RunAsync(token)),
         TransfersCommand.Create(options),
         GrainStateCommand.CreateStep<TransferSilo>(TransferSilo.StepName, (silo, token) => silo.RunAsync(token)),
+        CollectionsCommand.Create(options),
+        GrainStateCommand.CreateStep<LedgerSilo>(LedgerSilo.StepName, (silo, token) => silo.RunAsync(token)),
         CostsCommand.Create(options),
         OverloadCommand.Create(options),
         StreamsCommand.Create(options),

@@ -31,7 +31,8 @@ internal static class TransfersCommand
             await using PostgresServer database = await ApplicationCluster.StartDatabaseAsync(data.Path);
             var silo = new TransferSilo(ApplicationSilo.Tune(database.ConnectionString(), "Maximum Pool Size=12"));
             string secret = RandomNumberGenerator.GetHexString(64);
-            using var silos = new ApplicationProcesses(data.Path, TimeSpan.FromMinutes(2), _ => Describe(silo, secret));
+            using var silos = new ApplicationProcesses(
+                data.Path, TimeSpan.FromMinutes(2), _ => Describe(TransferSilo.StepName, silo, secret));
             await silos.StartMissingAsync(token);
             // Grains can be placed on a silo only once its manifest has arrived.
             await Task.Delay(TimeSpan.FromSeconds(2), token);
@@ -82,9 +83,10 @@ internal static class TransfersCommand
         ApplicationProcesses silos, TransferLoad load, CancellationToken token) =>
         JsonSerializer.Deserialize<TransferRun>(await silos.AskAsync(0, JsonSerializer.Serialize(load), token))!;
 
-    private static ProcessStartInfo Describe(TransferSilo silo, string secret)
+    /// <summary>The command of a closed silo that runs a step of this program.</summary>
+    public static ProcessStartInfo Describe<TSilo>(string step, TSilo silo, string secret)
     {
-        ProcessStartInfo info = ChildProcess.Self(TransferSilo.StepName, JsonSerializer.Serialize(silo));
+        ProcessStartInfo info = ChildProcess.Self(step, JsonSerializer.Serialize(silo));
         // This program has settings of its own. These are the defaults of an ASP.NET Core application, in hexadecimal.
         info.Environment.TryAdd("DOTNET_GCDynamicAdaptationMode", "1");
         info.Environment.TryAdd("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "46");
