@@ -164,6 +164,7 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
     {
         if (!IsRunning) return;
         if (!IsCalledByRunningMethod) throw Interleaves("Another call has not read the state");
+        _call!.RequireOwnCommit();
         if (Find(holder)?.IsWritten == true || HasStaged())
         {
             throw new InvalidOperationException("An atomic method cannot read a state after it has written that state, "
@@ -171,7 +172,7 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
         }
     }
 
-    /// <summary>Whether events, reminders, keys or calls are staged.</summary>
+    /// <summary>Whether events, reminders, keys, calls or entries are staged.</summary>
     public bool HasStaged() => writes.HasStaged || States.Exists(state => state.ClaimEvents());
 
     public void Deactivate(string reason) => grain.Deactivate(
@@ -181,6 +182,7 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
     {
         (_call, _callEnded) = (null, null);
         foreach (AtomicState state in States) state.End();
+        foreach (GrainCollection collection in writes.Collections) collection.Held.EndRemembering();
         ended.SetResult();
     }
 

@@ -106,8 +106,10 @@ internal static class ProviderServices
         services.AddSingleton(OrleansTie.CheckOf(StateBridges.Ties));
         AtomicClasses.AddTo(services);
         services.AddSingleton<CallCapture>().AddSingleton<SiloCalls>().AddSingleton<CallCheck>();
-        services.AddJob<StagedCallJob>();
+        services.AddSingleton<AtomicTypes>().AddJob<StagedCallJob>();
         services.AddKeyedTransient<IGrainExtension, StagedCallTarget>(typeof(IStagedCallTarget));
+        services.AddSingleton<IAttributeToFactoryMapper<PersistentDictionaryAttribute>, SiloCollections>();
+        services.AddSingleton<IConfigurationValidator, DeclaredCollection.Validator>().AddJob<ClearedEntriesJob>();
     }
 
     public static void AddStateOptions<T>(this IServiceCollection services, string name, Action<T>? configure)

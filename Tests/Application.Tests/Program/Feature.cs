@@ -26,6 +26,9 @@ internal enum Feature
     StagedCalls,
     RefusedCalls,
     Exceptions,
+    Collections,
+    CollectionClears,
+    Erasures,
 
     // How a script is started.
     PlainCalls,
@@ -55,6 +58,7 @@ internal enum Feature
 
     // What the whole cluster meets.
     SeveralGroups,
+    Checkpoints,
     FullDisks,
     Restarts,
 }
@@ -77,7 +81,7 @@ internal static class Features
     {
         Feature.Restarts => 0.01,
         Feature.AroundChunkSize => 0.08,
-        Feature.Queues or Feature.FullDisks or Feature.Expiry => 0.25,
+        Feature.Queues or Feature.FullDisks or Feature.Expiry or Feature.Checkpoints => 0.25,
         _ => 0.5,
     };
 }

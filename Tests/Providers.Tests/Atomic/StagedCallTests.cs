@@ -103,6 +103,58 @@ public sealed class StagedCallTests(AtomicCluster cluster)
         Assert.InRange(versions.Distinct().Count(), 1, 29);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_method_that_reads_its_state_again_loses_no_earlier_call(bool catches)
+    {
+        await _target.Add(100);
+        Guid deposit = WalletScripts.Add(async own =>
+        {
+            if (catches) await Record.ExceptionAsync(own.Cash.ReadStateAsync);
+            else await own.Cash.ReadStateAsync();
+            own.Cash.State.Balance++;
+        });
+        await _sender.DoAsync(own =>
+        {
+            for (int call = 0; call < 3; call++) own.StageCall(_target, other => other.Run(deposit));
+        });
+        await SettleAsync();
+        Assert.Equal((103, 0), await cluster.ReadStoredAsync(_target));
+        Assert.Empty(await ListLettersAsync());
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_method_sees_the_record_that_an_earlier_call_has_created(bool isCleared)
+    {
+        Guid clear = WalletScripts.Add(own => own.Cash.ClearStateAsync());
+        Guid deposit = WalletScripts.Add(own =>
+        {
+            if (!own.Cash.RecordExists) own.Cash.State = new Wallet { Balance = 100 };
+            own.Cash.State.Balance++;
+            return Task.CompletedTask;
+        });
+        if (isCleared) await _target.Add(7);
+        await _sender.DoAsync(own =>
+        {
+            if (isCleared) own.StageCall(_target, other => other.Run(clear));
+            for (int call = 0; call < 3; call++) own.StageCall(_target, other => other.Run(deposit));
+        });
+        await SettleAsync();
+        Assert.Equal((103, 0), await cluster.ReadStoredAsync(_target));
+    }
+
+    [Fact]
+    public async Task A_name_stays_open_after_a_call_that_needed_the_upgrade()
+    {
+        int runs = 0;
+        Guid script = WalletScripts.Add(
+            own => ++runs == 1 ? throw new UpgradeNeededException("An older silo runs.") : own.Add(5));
+        await Assert.ThrowsAsync<UpgradeNeededException>(CallAsync);
+        await CallAsync();
+        Assert.Equal((5, 0), await cluster.ReadStoredAsync(_sender));
+
+        Task CallAsync() => AtomicCall.Named("name", () => _sender.Run(script).AsTask());
+    }
+
     [Fact]
     public async Task A_refusal_is_reported_once_and_the_calls_beside_it_take_effect()
     {
@@ -150,7 +202,7 @@ public sealed class StagedCallTests(AtomicCluster cluster)
         Assert.Equal((4, "xxx"), ((await _target.View()).Cash, await cluster.Store.GetTextAsync(count)));
         DeadCall letter = Assert.Single(await ListLettersAsync());
         Assert.Equal(typeof(StagedConditionException).FullName, letter.Failure.ExceptionType);
-        Assert.True(await Letters.DropAsync(letter.Call.Id, default));
+        Assert.True(await Letters.DiscardAsync(letter.Call.Id, default));
     }
 
     [Fact]
@@ -168,8 +220,8 @@ public sealed class StagedCallTests(AtomicCluster cluster)
         JobBoard jobs = cluster.Silo.GetRequiredService<JobBoard>();
         await Wait.UntilAsync(() => jobs.Problem?.Contains("dead letters", StringComparison.Ordinal) == true);
 
-        Assert.True(await Letters.RepeatAsync(letter.Call.Id, default));
-        Assert.False(await Letters.RepeatAsync(letter.Call.Id, default));
+        Assert.True(await Letters.ResendAsync(letter.Call.Id, default));
+        Assert.False(await Letters.ResendAsync(letter.Call.Id, default));
         await SettleAsync();
         Assert.Equal(2, (await _target.View()).Cash);
         await Wait.UntilAsync(() => jobs.Problem is null);
@@ -280,6 +332,8 @@ public sealed class StagedCallTests(AtomicCluster cluster)
             Refuse("exactly one call", () => own.StageCall(_target, other => kept = other));
             Refuse("exactly one call", () => own.StageCall(_target, other => Task.WhenAll(other.Add(1), other.Add(1))));
             Refuse("grain reference", () => own.StageCall(own, self => self.Add(1)));
+            IStockGrain ofOtherClass = cluster.Client.GetGrain<IStockGrain>(_target.GetGrainId());
+            Refuse("lacks IStockGrain.Take", () => own.StageCall(ofOtherClass, other => other.Take("")));
             Refuse("can be stored", () => own.StageCall(_target, other => other.Note([new('x', 300_000)], default)));
             Refuse("no grain interface", () =>
                 own.StageCall(_target, other => other.Add(1), (IStockGrain self) => self.Take("")));

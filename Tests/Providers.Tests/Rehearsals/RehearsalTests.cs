@@ -25,6 +25,7 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
     private static readonly StateKind Accounts = new(Service, "Default", "rehearsed", "account");
 
     private readonly SortedDictionary<string, byte[]> _rows = new(StringComparer.Ordinal);
+    private readonly List<BackupRow> _otherFamilies = [];
 
     [Fact]
     public async Task A_changed_class_is_reported_by_member_without_its_values()
@@ -240,6 +241,61 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
     }
 
     [Fact]
+    public async Task A_staged_call_that_the_build_could_not_run_is_a_finding()
+    {
+        IParcelGrain parcel = build.Services.GetRequiredService<IGrainFactory>()
+            .GetGrain<IParcelGrain>(GrainId.Create("parcel", "a"));
+        StagedCall good = build.Services.GetRequiredService<CallCapture>()
+            .Capture(parcel.GetGrainId(), parcel, other => other.Label(new("a"))).Call
+            with { StagedAt = DateTimeOffset.UnixEpoch };
+        AddWaiting(good);
+        AddWaiting(good with { Target = new("removed", "a"), Body = good.Body with { Method = "I.Removed" } });
+        Assert.Contains("0 snapshots, 2 calls.", await RehearseAsync(passes: true));
+
+        _rows[build.Services.GetRequiredService<AtomicTypes>().Prefix + "removed"] = [];
+        _rows[new CallKeys(Service).DeadLetters + "a"] =
+            new DeadCall(good with { Body = new("I.Gone", [1, 2]) }, good.StagedAt, new("E", "why")).Encode();
+
+        string report = await RehearseAsync(passes: false);
+        Assert.Contains("FINDING  I.Gone: cannot be run by this build in 1 call, such as parcel/a", report);
+        Assert.Contains("FINDING  I.Removed: cannot be run by this build in 1 call, such as removed/a", report);
+
+        void AddWaiting(StagedCall call)
+        {
+            byte[] key = CallKeys.Of(CallKeys.LineOf(CallKeys.OutboxOf(new(Accounts, "a")), call), number: 1);
+            _otherFamilies.Add(new BackupRow(CallKeys.Family, key, call.Encode(), 1, 0));
+        }
+    }
+
+    [Fact]
+    public async Task An_entry_whose_key_or_value_the_build_cannot_read_is_a_finding_unless_it_is_cleared()
+    {
+        var books = new CollectionAddress(new(new(Service, "", "pile", ""), "a"), "books");
+        (Generation live, Generation cleared) = (new(2, 0), new(1, 0));
+        _rows[$"{ClearedEntries.Root}{Service}/pile/a/books/{cleared}"] =
+            ClearedEntries.Encode(books.PrefixOf(cleared));
+        _rows[ProviderKeys.Describe(books.HeadKey)] = new CollectionHead(live, 1, 0, UInt128.MaxValue).Encode();
+        AddEntry(cleared, "secret", "[]");
+        AddEntry(live, 1, """{"Title":"a"}""");
+        Assert.Contains("0 snapshots, 1 entry.", await RehearseAsync(passes: true));
+
+        AddEntry(live, 2, """{"Title":["secret"]}""");
+        AddEntry(live, "secret", """{"Title":"a"}""");
+
+        string report = await RehearseAsync(passes: false);
+        Assert.Matches("FINDING  .*Book.* in 1 entry, such as pile/a", report);
+        Assert.Matches("FINDING  pile/books:key.* in 1 entry, such as pile/a", report);
+        Assert.DoesNotContain("secret", report);
+
+        void AddEntry(Generation generation, object key, string json)
+        {
+            byte[] whole = [.. books.PrefixOf(generation), .. Grains.Interfaces.IndexValues.Encode(key)];
+            byte[] row = new EntryRow(KeyDetails: default, Encoding.UTF8.GetBytes(json)).Encode();
+            _otherFamilies.Add(new BackupRow(CollectionAddress.Family, whole, row, 1, 0));
+        }
+    }
+
+    [Fact]
     public async Task A_backup_of_another_service_does_not_pass()
     {
         _rows[new StateAddress(Accounts with { Service = "other" }, "a").Path] = RecordHead.Inline("{}"u8, 0);
@@ -293,8 +349,9 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
 
     private async Task<string> RehearseAsync(bool passes, RehearsalSettings? settings = null, Build? own = null)
     {
-        ArraySegment<BackupRow>[] pages =
-            [.. _rows.Select(row => new BackupRow(default, ProviderKeys.Encode(row.Key), row.Value, 1, 0)).Chunk(100)];
+        ArraySegment<BackupRow>[] pages = [.. _rows
+            .Select(row => new BackupRow(default, ProviderKeys.Encode(row.Key), row.Value, 1, 0))
+            .Concat(_otherFamilies).Chunk(100)];
         using var report = new StringWriter { NewLine = "\n" };
         bool hasPassed = await ActivatorUtilities
             .CreateInstance<Rehearsal>((own ?? build).Services, ProviderRuntime.System)
@@ -314,6 +371,7 @@ public sealed class RehearsalTests(RehearsalTests.Build build) : IClassFixture<R
             builder.UseOrleans(silo =>
                 silo.UseOrleansRaft().Configure<ClusterOptions>(cluster => cluster.ServiceId = Service)
                 .AddOrleansRaftTransactionalStateStorageAsDefault().AddOrleansRaftEventStoreAsDefault()
+                .AddOrleansRaftGrainStorage(AtomicCluster.Storage)
                 .AddStateIndex<Sum>("value", sum => sum.Value, unique: true)
                 .AddStateIndex<Account>("email", account => account.Email, unique: true));
             _host = builder.Build();
