@@ -58,7 +58,7 @@ internal sealed class OldSiloGuard(SiloVersions versions, Router router)
     }
 
     /// <summary>
-    /// A silo of 0.2.0 that was started by mistake would find no state below this prefix, and write strays there.
+    /// A request for the states' keys of 0.2.0 could write strays, so it waits until its sender's version is known.
     /// A value that contains these bytes counts too. Its request is only delayed.
     /// </summary>
     private static bool HasOldStateKeys(ReadOnlySpan<byte> batch) => batch.IndexOf("~orleans/state/"u8) >= 0;

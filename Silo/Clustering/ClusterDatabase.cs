@@ -30,7 +30,7 @@ internal sealed class ClusterDatabase(string connectionString, IReadOnlyList<str
 
     /// <summary>
     /// Improved queries for the existing tables. Silos work with or without them, so they are not a migration step: a
-    /// higher schema version would keep 0.1.0 silos from starting. They are applied after all steps, so change these
+    /// higher schema version would prevent a rollback. They are applied after all steps, so change these
     /// queries only in orleans-queries.sql.
     /// </summary>
     private static readonly string s_queryUpdates = ReadStep("orleans-queries.sql");

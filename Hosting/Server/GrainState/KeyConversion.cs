@@ -29,8 +29,8 @@ internal sealed partial class KeyConversion(SiloStates states, Late<SiloStore> s
     }
 
     /// <summary>
-    /// Whether no silo of 0.2.0 can run any more. Orleans can activate a grain here before the start has checked the
-    /// cluster's formats, and a new cluster takes a moment to switch to its own.
+    /// Whether the cluster's formats have the new keys. Orleans can activate a grain here before the start has checked
+    /// them, and a new cluster takes a moment to switch to its own.
     /// </summary>
     public async Task<bool> MayMoveAsync()
     {

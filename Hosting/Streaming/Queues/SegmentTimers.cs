@@ -19,7 +19,7 @@ internal sealed class SegmentTimers(QueueContext queue)
         : transaction;
 
     /// <summary>Whether the segment's timer shows that the retention has not passed yet.</summary>
-    /// <remarks>0.7.0 writes no timers, and its import makes them permanent.</remarks>
+    /// <remarks>0.7.0 has written no timers, and its import has made them permanent.</remarks>
     public async Task<bool> IsYoungAsync(ReadOnlyMemory<byte> segment) =>
         await queue.Store.ReadAsync(segment, new(Family), queue.Stopping) is { TimeLeft: { } left } timer
         && TimeSpan.FromTicks(RowFormat.Read(segment, timer.Value, static reader => reader.ReadNumber()))

@@ -11,7 +11,7 @@ internal sealed class LineageWatch(KvClient client, OwnFolder own, string silo, 
 {
     public static readonly TimeSpan AnswerPeriod = TimeSpan.FromSeconds(2);
 
-    /// <summary>Only silos of 0.4.0 begin another timeline without changing the store's record.</summary>
+    /// <summary>A new timeline changes the store's record, so this regular survey is only a fallback.</summary>
     public static readonly TimeSpan SurveyPeriod = TimeSpan.FromMinutes(1);
 
     /// <summary>The search for restores of earlier releases lists the whole destination.</summary>

@@ -132,7 +132,7 @@ internal sealed class OwnFolder(KvClient client, IBackupPlace place, Func<Backup
     /// <param name="explains">For a file that cannot be read: whether it may be this store's, given one that is.</param>
     private async Task<bool> IsForeignAsync(BackupHead? head, Func<Guid, bool> explains, CancellationToken token)
     {
-        // Silos of 0.4.0 do not sign.
+        // The files of 0.4.0 and earlier have no signature.
         if (head is { Signature: null } || faults.Has(FaultPoint.ForeignFileAccepted)) return false;
         FileSignature[] own = (await BackupRecords.Writers.ReadAsync(client, token)).Record?.Latest ?? [];
         if (head is { Signature: { } signed })

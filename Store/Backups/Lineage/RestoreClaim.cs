@@ -165,7 +165,7 @@ internal sealed class RestoreClaim(
             await files.PollAsync(token);
         }
 
-        // A cluster that cannot answer, as one of 0.4.0, still shows by its new files that it runs.
+        // A cluster that has not answered still shows by its new files that it runs.
         bool hasAnswered = files.Record.Answers != last.Record.Answers;
         bool isRunning = hasAnswered || (await files.FindEndAsync(end, token)).IsAfter(end);
         if (isRunning)

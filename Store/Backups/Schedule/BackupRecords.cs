@@ -174,7 +174,7 @@ internal sealed record StandbyRecord(Guid Store)
 /// <param name="ChoosesHistory">Whether a standby is promoted even if the destination holds another timeline.</param>
 internal sealed record BackupWish(Guid Id, string? Caller = null, bool ChoosesHistory = false);
 
-/// <summary>What the store knows of its lineage. Silos of 0.4.0 would drop these fields from their own rows.</summary>
+/// <summary>What the store knows of its lineage.</summary>
 internal sealed record LineageStatus
 {
     public StoreOrigin? Origin { get; init; }

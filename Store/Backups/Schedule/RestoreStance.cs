@@ -3,7 +3,7 @@ namespace Orleans.Raft.Backups;
 /// <summary>What a silo does while no record says whether its store will be restored. Sent as one byte.</summary>
 internal enum RestoreStance : byte
 {
-    /// <summary>The silo runs a version before 0.4.0, or has no services for backups.</summary>
+    /// <summary>The silo has no services for backups.</summary>
     NotSaid = 0,
 
     /// <summary>The silo holds requests back, unless it has found that the store is not new.</summary>

@@ -16,7 +16,7 @@ internal readonly record struct QueueMark(long Sequence, long Bytes)
 /// <param name="From">Every subscriber has the events before this position.</param>
 /// <param name="Ahead">The subscriptions that are known to have more.</param>
 /// <param name="LostThrough">Subscribers up to this row have lost events, and must be told; 0 if none has. Only
-/// readers of 0.7.0 and earlier remove undelivered events.</param>
+/// readers of 0.7.0 and earlier have removed undelivered events.</param>
 internal sealed record WaitingStream(
     StreamName Stream, EventPosition From, long LostThrough, (Guid Id, EventPosition Next)[] Ahead);
 

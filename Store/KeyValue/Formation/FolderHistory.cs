@@ -46,7 +46,7 @@ internal sealed record FolderMemory(
 {
     public static readonly FolderMemory None = new([], "", new Dictionary<StoreId, FolderLife>());
 
-    /// <summary>An entry with this reserved store id marks an unfilled node. Releases before 0.4.0 ignore and drop it.</summary>
+    /// <summary>An entry with this reserved store id marks an unfilled node.</summary>
     private static readonly StoreId UnfilledMark = new(Guid.AllBitsSet);
 
     /// <summary>Whether the decoded record had <see cref="FormationRecord.IsUnfilled"/>.</summary>
@@ -70,7 +70,7 @@ internal sealed record FolderMemory(
             Write(writer, life);
         }
         writer.Flush();
-        // Version 0.1.0 may ignore the lives, but must not start on a folder that is known to be an older copy.
+        // A program may ignore the lives, but must not start on a folder that is known to be an older copy.
         return FormationNote.Attach(bytes.ToArray(), isBinding: Refusal.Length > 0, record.Encode());
     }
 

@@ -3,14 +3,12 @@ using System.Buffers.Binary;
 namespace Orleans.Raft.Core;
 
 /// <summary>
-/// A prefix to a formation record, for data that version 0.1.0 does not understand. The layout is: magic (4 bytes), a
-/// "binding" flag (1), length (4), content. A binding note is one that version 0.1.0 must not ignore.
+/// A prefix that adds data to a formation record. The layout is: magic (4 bytes), a "binding" flag (1), length (4),
+/// content. A note is binding if a program that cannot read it must refuse the directory.
 /// </summary>
 /// <remarks>
-/// Version 0.1.0 refuses unknown files, record kinds and fields, but it reads only the last formation record in its
-/// log. A non-binding note is therefore written as a separate formation record, directly before the real one and in the
-/// same batch. Version 0.1.0 can then open the directory, and drops the note when it rewrites the record. A binding
-/// note is written as part of the real record, so version 0.1.0 refuses that record.
+/// The log writes a binding note as part of the real record. It writes any other note as a separate formation record,
+/// directly before the real one and in the same batch, so a reader that takes only the last record skips it.
 /// </remarks>
 internal static class FormationNote
 {

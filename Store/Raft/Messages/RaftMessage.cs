@@ -102,7 +102,7 @@ internal sealed record InstallSnapshot(Term Term, EntryId Snapshot, Configuratio
 /// <param name="Snapshot">The last entry the snapshot covers.</param>
 /// <param name="OffsetBytes">Where <paramref name="Data"/> starts in the file.</param>
 /// <param name="TotalBytes">The file's length.</param>
-/// <param name="FileChecksum">CRC-32C of the whole file. From version 0.4.0 on, only that of the last chunk counts.</param>
+/// <param name="FileChecksum">CRC-32C of the whole file. Only that of the last chunk counts.</param>
 /// <param name="Data">At most 1 MiB.</param>
 internal sealed record SnapshotChunk(
     Term Term, EntryId Snapshot, long OffsetBytes, long TotalBytes, uint FileChecksum, ReadOnlyMemory<byte> Data)

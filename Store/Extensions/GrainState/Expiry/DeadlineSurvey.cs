@@ -33,7 +33,7 @@ internal sealed class DeadlineSurvey(StateRows rows)
         // If a write comes between, that one decides.
         WritePlan plan = new WritePlan().RequireVersion(address.RowKey, state.Version.Number, Reason.Record);
         if (old?.WrittenAt is null) ties.SetDeadline(deadline);
-        // A silo of 0.7.0 sets a deadline without a timer.
+        // A deadline that 0.7.0 has stored has no timer.
         else if (old.At > now && !await ExpiryTimer.IsRunningAsync(rows.Store, address, old, token))
             ExpiryTimer.Start(plan, address, old, old.At - now);
         else return;

@@ -22,7 +22,7 @@ internal enum LayoutStage : byte
 /// state may have been written or deleted since. An empty store gets no row from this class before its first state, so
 /// that it can still be restored. Silos of 0.7.0 serve states during the move, so an old row can still change.
 /// </remarks>
-/// <param name="mayMove">False for a tool, and while silos of 0.2.0 may run.</param>
+/// <param name="mayMove">False for a tool, and while the cluster has the formats of 0.2.0.</param>
 internal sealed class StateLayout(
     IKeyValueStore store, string service, Func<Task<bool>> mayMove, ProviderRuntime runtime)
 {

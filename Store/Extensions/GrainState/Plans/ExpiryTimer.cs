@@ -28,7 +28,7 @@ internal static class ExpiryTimer
     public static WritePlan Start(WritePlan plan, StateAddress address, StateDeadline deadline, TimeSpan life) =>
         plan.Put(KeyOf(address), ValueOf(deadline), Reason.Deadline, life, Family);
 
-    /// <remarks>0.7.0 leaves the timer of an earlier write behind, and its import makes a timer permanent.</remarks>
+    /// <remarks>0.7.0 may have left the timer of an earlier write behind, or imported one as permanent.</remarks>
     public static async Task<bool> IsRunningAsync(
         IKeyValueStore store, StateAddress address, StateDeadline deadline, CancellationToken token) =>
         await store.ReadAsync(KeyOf(address), new(Family), token) is { TimeLeft: not null } timer

@@ -20,10 +20,10 @@ internal sealed record NodeRow(NodeName Name, StoreId Store, string Zone, NodeIn
 /// </summary>
 internal static class MetaRows
 {
-    /// <summary>Controllers before 0.4.0 refuse unknown rows, but do not read this column family.</summary>
+    /// <summary>Holds the <see cref="HoldRow"/>. Existing stores have it there, so it must not move.</summary>
     public const ColumnFamily HiddenFamily = ColumnFamily.Write;
 
-    /// <summary>Controllers of 0.4.0 do not read this one either.</summary>
+    /// <summary>Holds the <see cref="Boundaries"/>, which must not move either.</summary>
     public const ColumnFamily LoadFamily = ColumnFamily.Lock;
 
     private const byte Version = 1;
