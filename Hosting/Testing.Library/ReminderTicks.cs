@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Raft.Extensions;
-using Orleans.Raft.KeyValue;
 using Orleans.Raft.Server;
 
 namespace Orleans.Raft.TestingHost;

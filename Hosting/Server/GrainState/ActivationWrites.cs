@@ -88,6 +88,8 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     {
         _mayHaveState = true;
         _staged?.Discard(holder);
+        // The changes of a failed write without states belong to the activation.
+        _staged?.Discard(holder: this);
         NoteCompared(holder);
     }
 
@@ -132,7 +134,7 @@ internal sealed class ActivationWrites(IGrainContext grain) : IGrainMigrationPar
     /// <param name="place">A state of the grain, which need not exist.</param>
     public async Task WriteWithoutStatesAsync(SiloStates silo, StateAddress place)
     {
-        if (Atomic is { IsRunning: true }) return;
+        if (Atomic?.DefersWrite() == true) return;
         while (Atomic is { IsOpen: true }) await Atomic.CallEnded;
         List<StagedChange> staged = Staged.Staged;
         List<StagedChange> own = staged.FindAll(one => one.Collection is not null || IsFree(one));

@@ -151,12 +151,19 @@ internal sealed class AtomicGrain(IGrainContext grain, ActivationWrites writes) 
             AtomicCall.Current.Value is OpenCall { IsUndone: true } undone && undone.Grain == this;
         if (clears && isOfFailedMethod)
             throw new InvalidOperationException("The atomic method has failed, so its clear was not stored.");
-        if (!IsRunning) return false;
-        if (!IsCalledByRunningMethod) throw Interleaves("Another call's write was not stored");
+        if (!DefersWrite()) return false;
         AtomicState state = Find(holder) ?? throw new InvalidOperationException(
             "An atomic method can write only a state that its grain has read. Nothing was written.");
         state.Defer(clears);
         return true;
+    }
+
+    /// <summary>Whether a write joins the commit of the running method.</summary>
+    /// <exception cref="InvalidOperationException">Another call writes while that method runs.</exception>
+    public bool DefersWrite()
+    {
+        if (IsRunning && !IsCalledByRunningMethod) throw Interleaves("Another call's write was not stored");
+        return IsRunning;
     }
 
     /// <summary>A read drops what is staged, and would part it from a deferred write of another state.</summary>

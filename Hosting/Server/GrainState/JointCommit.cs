@@ -104,6 +104,9 @@ internal sealed class JointCommit(ActivationWrites activation)
         }
         catch (Exception failure)
         {
+            // Only a replaced head would make the store refuse a second copy of this commit.
+            bool isFenced = _staged?.Entries is { ReplacesHead: true };
+            if (place is not null && failure is OutcomeUnknownException && !isFenced) _staged?.ForbidRepeat();
             Fail(failure);
             throw;
         }

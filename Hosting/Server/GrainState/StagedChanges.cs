@@ -8,91 +8,6 @@ using Orleans.Storage;
 
 namespace Orleans.Raft.Server;
 
-/// <summary>
-/// A reminder, its removal, changes of plain keys or of a collection, or a call, that wait for a write. The members
-/// with an id move with a migrating grain.
-/// </summary>
-/// <param name="schedule">Null removes the reminder.</param>
-[GenerateSerializer, Alias("Orleans.Raft.StagedReminder")]
-internal sealed class StagedChange(string name, (DateTime StartAt, TimeSpan Period)? schedule)
-{
-    [Id(0)]
-    public string Name { get; } = name;
-
-    [Id(1)]
-    public (DateTime StartAt, TimeSpan Period)? Schedule { get; } = schedule;
-
-    /// <summary>The <see cref="CommitContent.Fingerprint"/> of its first failed commit; null if none failed.</summary>
-    [Id(2)]
-    public byte[]? FailedValues { get; set; }
-
-    /// <summary>Whether a unique index has refused that write, so that the grain has had to undo or alter its change.</summary>
-    [Id(3)]
-    public bool IsRefused { get; set; }
-
-    /// <summary>The states whose write the reminder belongs to; null for the next write of any.</summary>
-    [field: NonSerialized]
-    public object[]? Holders { get; set; }
-
-    /// <summary>Ends with the last write that has taken the reminder.</summary>
-    [field: NonSerialized]
-    public Task? Write { get; set; }
-
-    /// <summary>Null unless these are plain keys.</summary>
-    [field: NonSerialized]
-    public WritePlan? Keys { get; init; }
-
-    /// <summary>Null unless this is a call.</summary>
-    [field: NonSerialized]
-    public OutgoingCall? Outgoing { get; init; }
-
-    /// <summary>Null unless these are changes of a collection.</summary>
-    [field: NonSerialized]
-    public GrainCollection? Collection { get; init; }
-
-    /// <inheritdoc cref="Collection"/>
-    [field: NonSerialized]
-    public EntryChanges? Entries { get; init; }
-
-    /// <summary>Whether the keys are one increment, whose bounds held when it was staged.</summary>
-    [field: NonSerialized]
-    public bool IsTried { get; init; }
-
-    public bool IsReminder => Keys is null && Outgoing is null && Collection is null;
-
-    public string Description => this switch
-    {
-        { Keys: not null } => $"change of the key '{Name}'",
-        { Outgoing: not null } => $"call of {Name}",
-        { Collection: not null } => $"change of the collection '{Name}'",
-        _ => $"reminder '{Name}'",
-    };
-
-    [field: NonSerialized]
-    public bool IsStored { get; set; }
-
-    public bool IsBeingWritten => Write is { IsCompleted: false };
-
-    /// <summary>Identifies the grain call that staged it.</summary>
-    [field: NonSerialized]
-    public object? Call { get; set; }
-
-    /// <summary>Whether both are about the same reminder. Keys and calls add up, so none replaces another.</summary>
-    public bool Replaces(StagedChange other) => other == this || (IsReminder && other.IsReminder && Name == other.Name);
-
-    /// <summary>The writes of one key of the default column family.</summary>
-    public IEnumerable<WriteOperation> WritesOf(ReadOnlyMemory<byte> key) => (Keys?.Writes ?? [])
-        .Select(one => one.Write).Where(write => write.Family == default && write.Key.Span.SequenceEqual(key.Span));
-
-    /// <summary>
-    /// Whether the commits of both must not overlap. All calls are numbered from one counter, and all changes of a
-    /// collection replace one head.
-    /// </summary>
-    public bool Excludes(StagedChange other) => Replaces(other)
-        || (Outgoing is not null && other.Outgoing is not null)
-        || (Collection is not null && Collection == other.Collection);
-}
-
 /// <summary>What an activation has staged and not yet written. Used only within the grain's turns.</summary>
 /// <remarks>
 /// Invariant: each is stored only with the change of states that it belongs to; see <see cref="CommitContent"/>.
@@ -210,9 +125,9 @@ internal sealed partial class StagedChanges
     private void RequireNoFailedWrite()
     {
         if (Staged.Find(one => one is { IsReminder: false, FailedValues: not null }) is not { } failed) return;
+        string drop = failed.Holders is [ActivationWrites] ? "ReloadAsync" : "ReadStateAsync";
         throw new InconsistentStateException($"A write of {_grain.GrainId} with the staged {failed.Description} has "
-            + "failed. Nothing was staged, because both changes would be stored. Repeat that write, or call "
-            + (failed.Collection is null ? "ReadStateAsync." : "ReadStateAsync or ReloadAsync."));
+            + $"failed. Nothing was staged, because both changes would be stored. Repeat that write, or call {drop}.");
     }
 
     /// <param name="state">A state of the grain; null only in the commit of an atomic call.</param>
@@ -248,7 +163,8 @@ internal sealed partial class StagedChanges
         {
             RequireSameChange(commit);
             await Together.AllAsync(earlier);
-            if (changes.FindAll(one => one.Collection is not null) is [_, ..] entries) Entries = new(all, entries);
+            if (changes.FindAll(one => one.Collection is not null) is [_, ..] entries)
+                Entries = new(all, entries, isAlone: entries.Count == changes.Count);
             WritePlan plan = changes.FindAll(one => one.IsReminder) is [_, ..] reminders
                 ? all._grain.ActivationServices.GetRequiredService<ReminderNotices>().Plan(all._grain.GrainId, reminders)
                 : new WritePlan();
@@ -272,6 +188,12 @@ internal sealed partial class StagedChanges
             ended.SetResult();
         }
 
+        /// <summary>Keys and calls add up, so no later commit may take them.</summary>
+        public void ForbidRepeat()
+        {
+            foreach (StagedChange one in changes) one.MayBeStored |= one.Keys is not null || one.Outgoing is not null;
+        }
+
         public void NoteFailed(CommitContent commit, Exception failure)
         {
             bool isRefused = failure is UniqueIndexException or StagedConditionException;
@@ -290,6 +212,11 @@ internal sealed partial class StagedChanges
 
         private void RequireSameChange(CommitContent commit)
         {
+            if (changes.Find(one => one.MayBeStored) is { } doubtful)
+            {
+                throw new InconsistentStateException($"An earlier write of {all._grain.GrainId} may have stored the "
+                    + $"{doubtful.Description}, which could take effect twice. Nothing was written. Call ReloadAsync.");
+            }
             foreach (StagedChange one in changes.FindAll(
                 one => one.FailedValues is { } failed && !commit.Repeats(failed)))
             {

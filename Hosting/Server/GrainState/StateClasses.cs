@@ -49,6 +49,8 @@ internal sealed class StateClasses(SiloStates states, GrainClasses grains, Late<
     public IEnumerable<GrainType> GrainTypesOf(Type stateClass) => Declared.Where(state => state.Class == stateClass)
         .Select(state => ProviderKeys.BytesOf(state.Kind.Type)).OfType<byte[]>().Select(type => new GrainType(type));
 
+    public IEnumerable<DeclaredState> FindDeclared(GrainType type) => grains.FindStates(type);
+
     public bool HasGrainType(GrainType type) => classes.Value.TryGetGrainClass(type, out _);
 
     /// <summary>Whether it is certain that no active silo has a kind's grain class.</summary>

@@ -6,9 +6,12 @@ namespace Orleans.Raft.Server;
 
 /// <summary>The changes of collections that one commit takes along. Used only within the grain's turns.</summary>
 /// <param name="taken">Those of each collection are in their order.</param>
-internal sealed class TakenEntries(StagedChanges all, List<StagedChange> taken)
+/// <param name="isAlone">Whether the commit has no staged reminders, keys or calls.</param>
+internal sealed class TakenEntries(StagedChanges all, List<StagedChange> taken, bool isAlone)
 {
     private readonly List<(GrainCollection Collection, PlannedHead Head)> _planned = [];
+
+    public bool ReplacesHead => _planned.Exists(one => one.Head.IsWritten);
 
     /// <summary>Replaces an earlier plan.</summary>
     /// <inheritdoc cref="EntryPlanner.PlanAsync"/>
@@ -16,7 +19,7 @@ internal sealed class TakenEntries(StagedChanges all, List<StagedChange> taken)
     {
         _planned.Clear();
         // A full store takes the changes that only make room.
-        var plan = new WritePlan { UsesReserve = !taken.Exists(one => one.Entries!.HasRows) };
+        var plan = new WritePlan { UsesReserve = isAlone && !taken.Exists(one => one.Entries!.HasRows) };
         foreach (StagedChange first in taken)
         {
             GrainCollection collection = first.Collection!;

@@ -47,6 +47,7 @@ internal sealed class SiloStateCalls(SiloStates states, StateQueries queries, Na
         {
             // Other grains may still ask such a state how a transaction has ended.
             Spares = kind => states.Classes.FindDeclared(kind) is { } type && DeclaredState.IsTransactional(type),
+            Unread = await FindUnreadAsync(grain, cancellationToken),
         };
         var filter = new StateFilter(
             own, Type: ProviderKeys.Part(grain.Type.AsSpan()), Key: ProviderKeys.Part(grain.Key.AsSpan()));
@@ -122,6 +123,21 @@ internal sealed class SiloStateCalls(SiloStates states, StateQueries queries, Na
             throw new KeyValueArgumentException("BadArgument",
                 $"The grain could not read this as {rules.Class}, so nothing was written: {failure.Message}");
         }
+    }
+
+    /// <inheritdoc cref="GrainErasure.Unread"/>
+    private async Task<List<StateAddress>> FindUnreadAsync(GrainId grain, CancellationToken token)
+    {
+        List<StateAddress> unread = [];
+        foreach (DeclaredState declared in states.Classes.FindDeclared(grain.Type))
+        {
+            var state = new StateRecord(grain, declared.Name);
+            StateAddress address = states.AddressOf(declared.Provider, state);
+            if (states.OptionsOf(address.Kind) is null) continue;
+            if (await states.KeptOf(address.Kind).FindAsync(state, token) is null) continue;
+            if (await states.Rows.Store.ReadAsync(address.RowKey, default, token) is null) unread.Add(address);
+        }
+        return unread;
     }
 
     /// <returns>The state to store instead; null if the edit needs no change.</returns>

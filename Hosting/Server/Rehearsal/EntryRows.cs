@@ -45,7 +45,16 @@ internal sealed class EntryRows(string service, GrainClasses grains, Named<Grain
         (string type, string name) = (collection.Place.Kind.Type, collection.Name);
         if (!_kinds.TryGetValue((type, name), out var kind)) kind = _kinds[(type, name)] = FindKind(type, name, trials);
         var subject = new Subject(Unit, type, collection.Place.Key);
-        var entry = EntryRow.Decode(row.Key, row.Value);
+        EntryRow entry;
+        try
+        {
+            entry = EntryRow.Decode(row.Key, row.Value);
+        }
+        catch (InvalidDataException)
+        {
+            trials.Findings.Count(Unit, "with a damaged row, not checked");
+            return default;
+        }
         try
         {
             kind.Keys?.Decode(row.Key.Span[prefixLength..], entry.KeyDetails.Span);

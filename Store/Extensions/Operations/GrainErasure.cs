@@ -10,14 +10,18 @@ internal sealed class GrainErasure(IKeyValueStore store, IStateEditor? silos)
     /// <summary>Chooses states that must stay.</summary>
     public Func<StateKind, bool> Spares { get; init; } = _ => false;
 
+    /// <summary>States that have no row, and would get one that a migration has kept. An empty row prevents that.
+    /// </summary>
+    public IReadOnlyList<StateAddress> Unread { get; init; } = [];
+
     /// <param name="grain">Names a service, a type and a key.</param>
     /// <returns>Whether there was anything to erase.</returns>
     /// <exception cref="OutcomeUnknownException">The erasure has begun and failed.</exception>
     public async Task<bool> RunAsync(StateFilter grain, CancellationToken token)
     {
         StateAddress[] states = await new StateBrowser(store).ListAsync(grain, keysOnly: false, token: token)
-            .Where(one => !RecordHead.IsCleared(one.Row.Value.Span) && !Spares(one.Address.Kind))
-            .Select(one => one.Address).ToArrayAsync(token);
+            .Where(one => !RecordHead.IsCleared(one.Row.Value.Span)).Select(one => one.Address)
+            .Concat(Unread.ToAsyncEnumerable()).Where(state => !Spares(state.Kind)).ToArrayAsync(token);
         try
         {
             long entries =

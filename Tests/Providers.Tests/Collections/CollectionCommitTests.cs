@@ -127,6 +127,42 @@ public sealed class CollectionCommitTests(AtomicCluster cluster)
     }
 
     [Fact]
+    public Task A_write_without_an_answer_is_not_repeated_if_it_has_keys_and_changes_no_entry() =>
+        _pile.DoPlainAsync(async own =>
+        {
+            string counter = ProviderCluster.NewName();
+            own.Add(0);
+            await own.Books.WriteChangesAsync();
+            own.Books.Remove(1);
+            own.StageKeys(cluster.Store.Transaction().Increment(counter, 1));
+            AtomicCluster.AroundCommit.Value = (null, () => throw new OutcomeUnknownException("The answer is lost."));
+            await Assert.ThrowsAsync<OutcomeUnknownException>(own.Books.WriteChangesAsync);
+            AtomicCluster.AroundCommit.Value = default;
+
+            var refusal = await Assert.ThrowsAsync<InconsistentStateException>(own.Books.WriteChangesAsync);
+            Assert.Contains("could take effect twice", refusal.Message);
+            await own.Books.ReloadAsync();
+            own.Add(1);
+            await own.Books.WriteChangesAsync();
+            Assert.Equal("1", await cluster.Store.GetTextAsync(counter));
+        });
+
+    [Fact]
+    public Task A_read_of_a_state_drops_the_entries_of_a_failed_write() => _shelf.DoPlainAsync(async own =>
+    {
+        own.Add(1);
+        await own.Books.WriteChangesAsync();
+        await ClearFromOutsideAsync(_shelf);
+        own.Add(2);
+        await Assert.ThrowsAsync<InconsistentStateException>(own.Books.WriteChangesAsync);
+
+        await own.AsShelf().Total.ReadStateAsync();
+        own.Add(3);
+        await own.Books.WriteChangesAsync();
+        Assert.Equal("3", await ReadAsync(_shelf));
+    });
+
+    [Fact]
     public Task Overlapping_writes_are_all_stored_in_their_order() => _pile.DoPlainAsync(async own =>
     {
         List<Task> writes = [];

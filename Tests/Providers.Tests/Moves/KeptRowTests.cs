@@ -60,6 +60,21 @@ public sealed class KeptRowTests : IAsyncLifetime
     }
 
     [PostgresFact]
+    public async Task A_state_that_is_erased_before_its_first_read_stays_away()
+    {
+        _other = await OtherStorage.StartPostgresAsync();
+        await _cluster.DeployAsync(Before);
+        foreach (IAnyNote note in Pair(0)) await note.Write("old");
+        await _cluster.DeployAsync(Move);
+        Assert.True(await _cluster.Move.CopyInAsync(_other.Source) is { IsComplete: true, Kept: > 0 });
+        await _cluster.Move.FinishAsync();
+
+        IGrainStates states = _cluster.Silo.GetRequiredService<IGrainStates>();
+        foreach (IAnyNote note in Pair(0)) Assert.True(await states.EraseAsync(note.GetGrainId()));
+        await AssertGoneAsync(0);
+    }
+
+    [PostgresFact]
     public async Task The_providers_for_transactions_and_events_refuse_a_state_that_has_moved_into_a_grain_storage()
     {
         _other = await OtherStorage.StartPostgresAsync();

@@ -19,7 +19,7 @@ internal sealed class CollectionPlaces(IKeyValueStore store)
         ProviderKeys.Encode($"{Root}{collection.Place.Kind.Service}/{collection.Place.Kind.Type}/{collection.Name}");
 
     /// <param name="proposal">Where this build would put the collection.</param>
-    /// <returns>Null if no grain of the type has ever had an entry in it.</returns>
+    /// <returns>Null if no grain of the type has made a commit yet.</returns>
     public async ValueTask<CollectionAddress?> FindAsync(CollectionAddress proposal)
     {
         (string, string) name = (proposal.Place.Kind.Type, proposal.Name);

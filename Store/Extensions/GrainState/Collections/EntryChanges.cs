@@ -16,7 +16,7 @@ internal readonly record struct EntryChange(byte[]? Row)
 /// <summary>Changes of one collection that wait for a commit. Their keys are encoded. Not thread-safe.</summary>
 internal sealed class EntryChanges
 {
-    /// <summary>So many changes fit one commit, beside the grain's states.</summary>
+    /// <summary>Limits that leave room in a commit for the keys' prefixes and for the grain's states.</summary>
     public const int MaxKeys = 5000, MaxBytes = 2 << 20;
 
     private static readonly EntryChanges s_none = new();
@@ -69,5 +69,7 @@ internal sealed class EntryChanges
         (_bytes, Clears) = (0, true);
     }
 
-    private static int SizeOf(ReadOnlyMemory<byte> key, EntryChange change) => key.Length + (change.Row?.Length ?? 0);
+    /// <summary>A commit can have each key twice: in a condition, and in the write.</summary>
+    private static int SizeOf(ReadOnlyMemory<byte> key, EntryChange change) =>
+        2 * key.Length + (change.Row?.Length ?? 0);
 }

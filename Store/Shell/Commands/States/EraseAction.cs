@@ -17,12 +17,15 @@ internal sealed class EraseAction(ShellContext context, CommandArguments argumen
         else context.Output.Line(hadData ? "OK (erased)" : "OK (this grain had nothing to erase)");
     }
 
-    /// <returns>Null if no silo has the grain's class, or the command has only the shortened form of its id.</returns>
+    /// <returns>Null if no silo has the grain's class.</returns>
     private async Task<bool?> AskSiloAsync(StateFilter grain, byte[] key)
     {
+        if (context.States is not { } silos) return null;
         byte[] type = arguments[1].Bytes.ToArray();
         bool isWhole = grain.Type == ProviderKeys.Part(type) && grain.Key == ProviderKeys.Part(key);
-        return isWhole && context.States is { } silos ? await silos.EraseAsync(grain.Service!, type, key, token) : null;
+        // Only a silo can tell which states are transactional, and deactivate the grain.
+        if (!isWhole) throw new ShellException("BadArgument", "give the grain's whole type and key, not a shortened form");
+        return await silos.EraseAsync(grain.Service!, type, key, token);
     }
 
     private async Task<string> FindServiceAsync(StateFilter grain)
