@@ -34,7 +34,8 @@ public interface ILedgerAccount : IDepositAccount
 }
 
 /// <summary>Has only its balance.</summary>
-public sealed class BareAccountGrain([PersistentState("account")] IPersistentState<LedgerBalance> account)
+public sealed class BareAccountGrain(
+    [PersistentState("account", TransferSilo.Storage)] IPersistentState<LedgerBalance> account)
     : Grain, IBareAccount
 {
     public Task Deposit(int times)
@@ -48,8 +49,10 @@ public sealed class BareAccountGrain([PersistentState("account")] IPersistentSta
 }
 
 /// <summary>Appends an entry for each deposit.</summary>
-public sealed class LedgerAccountGrain([PersistentState("account")] IPersistentState<LedgerBalance> account,
-    [PersistentDictionary("ledger")] IPersistentDictionary<long, LedgerEntry> ledger) : Grain, ILedgerAccount
+public sealed class LedgerAccountGrain(
+    [PersistentState("account", TransferSilo.Storage)] IPersistentState<LedgerBalance> account,
+    [PersistentDictionary("ledger", TransferSilo.Storage)] IPersistentDictionary<long, LedgerEntry> ledger)
+    : Grain, ILedgerAccount
 {
     public Task Deposit(int times)
     {

@@ -45,7 +45,7 @@ internal sealed record LedgerSilo(int FillEntries)
     {
         IHost host = new HostBuilder()
             .ConfigureAppConfiguration(configuration => configuration.AddEnvironmentVariables())
-            .UseOrleans(silo => silo.UseOrleansRaft()).Build();
+            .UseOrleans(silo => silo.UseOrleansRaft().AddOrleansRaftGrainStorage(TransferSilo.Storage)).Build();
         await host.StartAsync(cancellationToken);
         Console.WriteLine(ApplicationProcesses.Ready);
         while (await Task.Factory.StartNew(Console.ReadLine, cancellationToken, TaskCreationOptions.LongRunning,

@@ -31,7 +31,8 @@ public interface IStagingAccount : IGrainWithIntegerKey
 }
 
 /// <summary>Makes a transfer with a staged call.</summary>
-public sealed class StagingAccountGrain([PersistentState("account")] IPersistentState<TransferAccount> account)
+public sealed class StagingAccountGrain(
+    [PersistentState("account", TransferSilo.Storage)] IPersistentState<TransferAccount> account)
     : Grain, IStagingAccount
 {
     private long _lastDeposit;

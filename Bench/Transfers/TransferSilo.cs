@@ -10,6 +10,9 @@ namespace Orleans.Raft.Bench;
 /// <param name="Database">The connection string of PostgreSQL.</param>
 internal sealed record TransferSilo(string Database)
 {
+    /// <summary>Is not the default, because the silos of tests load these grains too, and may have another one.</summary>
+    public const string Storage = "Account";
+
     public const string StepName = "transfer-silo", DatabaseStorage = "transfer-database";
 
     /// <summary>Answers each line of its input with a run, until the input ends.</summary>
@@ -17,8 +20,9 @@ internal sealed record TransferSilo(string Database)
     {
         IHost host = new HostBuilder()
             .ConfigureAppConfiguration(configuration => configuration.AddEnvironmentVariables())
-            .UseOrleans(silo => silo.UseOrleansRaft().UseTransactions().AddAdoNetGrainStorage(
-                DatabaseStorage, options => (options.Invariant, options.ConnectionString) = ("Npgsql", Database)))
+            .UseOrleans(silo => silo.UseOrleansRaft().AddOrleansRaftGrainStorage(Storage).UseTransactions()
+                .AddAdoNetGrainStorage(DatabaseStorage,
+                    options => (options.Invariant, options.ConnectionString) = ("Npgsql", Database)))
             .Build();
         await host.StartAsync(cancellationToken);
         Console.WriteLine(ApplicationProcesses.Ready);

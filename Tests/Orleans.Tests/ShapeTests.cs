@@ -73,6 +73,7 @@ public sealed class ShapeTests
         Type[] messages = [.. typeof(IKvGrain).Assembly.GetTypes().Where(t => t.IsPublic && t.IsClass
             // These hold an application's state, which may be mutable.
             && t != typeof(StoredState<>) && t != typeof(StateChanged<>) && t != typeof(StateVersion<>)
+            && t != typeof(EntryPage<,>)
             && t.GetCustomAttribute<GenerateSerializerAttribute>() is not null && !t.IsSubclassOf(typeof(Exception)))];
         Assert.True(messages.Length > 8);
         foreach (Type message in messages)

@@ -23,6 +23,12 @@ internal sealed class Swarm : IAsyncDisposable
         IGrainStates states = _silos.Silo.Get<IGrainStates>();
         foreach (LedgerClass ledger in LedgerClass.All.Where(ledger => ledger.Rules.HasFlag(Rules.Index)))
         {
+            // The grains are generic, so the first write of each type extends the indexes, and queries fail meanwhile.
+            foreach (LedgerClass kind in (LedgerClass[])[ledger, ledger.WithCollection()])
+            {
+                GrainId first = kind.GetGrain(_silos.Silo.Get<IGrainFactory>(), "first").GetGrainId();
+                await kind.AddFromOutsideAsync(_silos.Silo, first, amount: 1);
+            }
             await Wait.UntilAsync(() => IsBuiltAsync(ledger.QueryAsync(states, "tag", "none")));
             await Wait.UntilAsync(() => IsBuiltAsync(ledger.QueryAsync(states, "email", "none")));
         }

@@ -89,8 +89,8 @@ internal sealed class FuzzStore : FakeStore, IClusterAdministration, IFaultContr
         ReadOnlyMemory<byte> end, ScanOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await Task.CompletedTask;
-        // A scan that goes on after that row finds no more.
-        if (start.Span is [.., not 0]) yield return new KeyValueEntry(start, end);
+        // A scan that goes on after that row, or after a folder of keys, finds no more.
+        if (start.Span is [.., not (0 or (byte)'/' + 1)]) yield return new KeyValueEntry(start, end);
     }
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken) => Task.FromResult(s_status);

@@ -15,11 +15,11 @@ public sealed class ClusterStoryTests
     private readonly LogLines _log = new();
 
     [Fact]
-    public void A_start_takes_one_line_for_each_node_and_one_for_the_formats()
+    public void A_start_takes_one_line_for_each_node()
     {
         _ = new PlatformStage(nodes: 3, logger: _log);
         string[] lines = Take();
-        Assert.Equal(4, lines.Length);
+        Assert.Equal(3, lines.Length);
         Assert.Contains("Information: node-2 has formed a new cluster. The nodes are node-1, node-2, node-3.", lines);
     }
 

@@ -41,9 +41,11 @@ internal sealed class EngineWaits(StoreCluster cluster, Action<string> violated)
         if (now - seen.MuteSince > LongestSilence)
             violated($"{node} leads {replica.Group}, but sends no heartbeat while it waits for its engine");
 
-        // A checkpoint may wait for the replica's own log.
-        if (!isSaving || (core.DurableIndex < core.LastApplied && seen.Requests == requests))
-            (seen.Requests, seen.QueuedSince) = (requests, now);
+        // A checkpoint may wait for the replica's own log, and for a round that collects its own value files.
+        bool isCollecting = isSaving && replica.Host.States.Engine!.Spaces.All
+            .Any(space => space.Group == replica.Group && space.IsCollected);
+        bool mayWait = isCollecting || core.DurableIndex < core.LastApplied;
+        if (!isSaving || (mayWait && seen.Requests == requests)) (seen.Requests, seen.QueuedSince) = (requests, now);
         if (seen.Requests == requests && now - seen.QueuedSince > LongestQueueing)
             violated($"the checkpoint of {replica.Group} on {node} waits, although the engine was asked for nothing");
     }

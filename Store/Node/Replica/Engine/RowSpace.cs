@@ -27,6 +27,9 @@ internal sealed class RowSpace(ulong id, GroupId group, ReplicaId replica)
     /// <summary>Whether any of that work stores rows, as a checkpoint does.</summary>
     public bool IsWritten { get; set; }
 
+    /// <summary>Whether a round that collects its value files is under way or waits.</summary>
+    public bool IsCollected { get; set; }
+
     /// <summary>Thread-safe by itself.</summary>
     public SpaceValues Values { get; } = new();
 

@@ -189,6 +189,7 @@ internal sealed class SpaceCatalog(FaultPoints faults)
             Invariant.Require(!(isWriting && space.IsWritten), "cannot write to a space twice at once");
             (earlier, space.Work) = (space.Work, ended.Task);
             space.IsWritten |= isWriting;
+            space.IsCollected |= !isWriting;
         }
         try
         {
@@ -197,7 +198,11 @@ internal sealed class SpaceCatalog(FaultPoints faults)
         }
         finally
         {
-            lock (_lock) space.IsWritten &= !isWriting;
+            lock (_lock)
+            {
+                if (isWriting) space.IsWritten = false;
+                else space.IsCollected = false;
+            }
             ended.SetResult();
         }
     }
