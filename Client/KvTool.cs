@@ -48,7 +48,7 @@ internal static class KvTool
         {
             return StrictCommandLine.Refuse(failure.DescribeWith(KvSecurityOptions.Names));
         }
-        catch (OrleansException) when (security?.Refusal is { } refusal)
+        catch (OrleansException) when ((security?.Refusal ?? RefusalOfSeeds(host)) is { } refusal)
         {
             await Console.Error.WriteLineAsync($"ERR {AccessDeniedException.ErrorCode}: {refusal} kv reads "
                 + "OrleansRaft__Token, OrleansRaft__Secret, --token-file, --secret-file and the --tls options.");
@@ -67,6 +67,10 @@ internal static class KvTool
         }
         return await RunShellAsync(host, request, cancellationToken);
     }
+
+    /// <summary>Seeds that refuse a client do not tell it where the gateways are.</summary>
+    private static string? RefusalOfSeeds(IHost host) =>
+        (host.Services.GetService<Messaging.IGatewayListProvider>() as SeedGateways)?.Refusal;
 
     private static async Task<int> RunShellAsync(IHost host, KvRequest request, CancellationToken cancellationToken)
     {

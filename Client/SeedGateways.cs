@@ -21,6 +21,9 @@ internal sealed class SeedGateways(SeedGatewayList table, IGatewayListProvider o
 
     public bool IsUpdatable => true;
 
+    /// <inheritdoc cref="SeedGatewayList.Refusal"/>
+    public string? Refusal => table.Refusal;
+
     /// <summary>An instance moves all ports of a silo by the same number.</summary>
     public static HostAddress GuessGateway(HostAddress seed)
     {
@@ -47,7 +50,7 @@ internal sealed class SeedGateways(SeedGatewayList table, IGatewayListProvider o
         {
             return await table.GetGateways();
         }
-        // If the seeds refuse this client, so do the gateways, and kv reports what they say.
+        // If the seeds refuse this client, a gateway may tell why.
         catch (Exception failure) when (failure is ConnectionFailedException or OrleansConfigurationException)
         {
             return await ofSeeds.GetGateways();

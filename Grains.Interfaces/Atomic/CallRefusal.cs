@@ -10,4 +10,7 @@ public sealed class CallRefusal
 
     /// <summary>The first 1,000 characters of the exception's message.</summary>
     public string Message { get; }
+
+    /// <summary>The exception's class and its message.</summary>
+    public override string ToString() => $"{ExceptionType}: {Message}";
 }

@@ -24,7 +24,6 @@ public sealed class StateMistakeTests
     [InlineData("erase t k", "BadArgument", "state types lists")]
     [InlineData("erase t k --provider p", "BadOption", "does not belong")]
     [InlineData("entries t k", "BadArgument", "state collections lists")]
-    [InlineData("entries t k --after !", "BadOption", "needs the cursor")]
     [InlineData("stop-history Order", "BadArgument", "no such history")]
     [InlineData("stop-history Order --namespace n", "BadOption", "does not belong")]
     [InlineData("resend-feed Order", "BadArgument", "no such feed")]

@@ -19,7 +19,8 @@ internal static class TokenList
         bool isMissing = source.IsSet && tokens.Length == 0 && !mayBeEmpty;
         if (!isMissing && tokens.All(IsToken)) return tokens;
         throw source.Refuse($"must hold tokens, separated by commas or lines. Each has {MinLength} to {MaxLength} "
-            + "ASCII characters without spaces, and does not begin with '#'. 'kv token' makes one");
+            + "ASCII characters without spaces, and does not begin with '#'. A comment needs a line of its own. "
+            + "'kv token' makes a token");
     }
 
     /// <remarks>

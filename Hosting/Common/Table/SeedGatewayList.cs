@@ -33,6 +33,14 @@ internal sealed partial class SeedGatewayList : IGatewayListProvider, IAsyncDisp
 
     public bool IsUpdatable => true;
 
+    /// <summary>
+    /// Null unless all seeds refuse this client. One seed may only be ahead of the others, or behind them, while the
+    /// secret changes.
+    /// </summary>
+    public string? Refusal => _links.Listed is [_, ..] seeds && seeds.All(link => link.IsRefused)
+        ? $"The seeds refuse this client ({_links.Describe()})."
+        : null;
+
     public Task InitializeGatewayListProvider()
     {
         _links.Start();
@@ -52,9 +60,7 @@ internal sealed partial class SeedGatewayList : IGatewayListProvider, IAsyncDisp
         {
             if (_links.Listed.All(link => link.Contact is { } seed && _links.WhyForeign(seed.Hello) is not null))
                 throw Refuse($"The seeds belong to another cluster ({_links.Describe()}).");
-            // One seed may only be ahead of the others, or behind them, while the secret changes.
-            if (_links.Listed is [_, ..] seeds && seeds.All(link => link.IsRefused))
-                throw Refuse($"The seeds refuse this client ({_links.Describe()}).");
+            if (Refusal is { } refusal) throw Refuse(refusal);
             throw NotUp($"No majority of the seeds answers ({_links.Describe()}).", failure);
         }
         Uri[] gateways = [.. table.Members.Select(row => row.Item1)

@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using System.Runtime.CompilerServices;
 using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
@@ -53,7 +52,7 @@ internal sealed class PersistentDictionary<TKey, TValue>(IGrainContext grain, Si
         EntrySpan span = format.Keys.SpanOf(range, descending);
         if (!string.IsNullOrEmpty(cursor)) span = span.After(KeyOf(cursor));
         RowPage page = await Reader.ReadPageAsync(span, limit, cancellationToken);
-        string? next = page.HasMore ? Base64Url.EncodeToString(page.Entries[^1].Key.Span) : null;
+        string? next = page.HasMore ? EntryCursor.Encode(ProviderKeys.Part(Name), page.Entries[^1].Key.Span) : null;
         return new EntryPage<TKey, TValue>(await DecodeAsync(page, cancellationToken), next);
     }
 
@@ -66,10 +65,8 @@ internal sealed class PersistentDictionary<TKey, TValue>(IGrainContext grain, Si
 
     protected override ValueTask RecordTypesAsync(bool hasRows) => format.RecordTypesAsync(hasRows);
 
-    private static byte[] KeyOf(string cursor) =>
-        Base64Url.IsValid(cursor, out int length) && length is > 0 and <= EntryKeyType.MaxBytes
-            ? Base64Url.DecodeFromChars(cursor)
-            : throw new ArgumentException("This is no cursor that a page has returned.", nameof(cursor));
+    private byte[] KeyOf(string cursor) => EntryCursor.Decode(ProviderKeys.Part(Name), cursor)
+        ?? throw new ArgumentException("This is no cursor that a page of this collection has returned.", nameof(cursor));
 
     private async Task<byte[]?> ReadRowAsync(TKey key, CancellationToken token) =>
         (await Reader.GetAsync([format.Keys.Encode(key)], token))[0];

@@ -116,6 +116,16 @@ public sealed class ClosedClusterUserTests(ClosedCluster cluster)
         Assert.Equal((0, "through seeds", ""), (code, output.Trim(), errors));
     }
 
+    [Fact, Trait(Tier.Name, Tier.All)]
+    public async Task Kv_says_that_the_seeds_refuse_its_token()
+    {
+        ProcessStartInfo start = ProgramFiles.Command(ProgramFiles.Find("Client"), ["status"]);
+        start.Environment["OrleansRaft__Seeds"] = Seeds;
+        start.Environment["OrleansRaft__Token"] = SecretText.MakeToken();
+        using ProgramProcess kv = ProgramProcess.Start(start);
+        Assert.Contains("ERR AccessDenied: The seeds refuse this client", (await kv.EndAsync()).Item3);
+    }
+
     private IConfigurationSection SettingsOf(string token) => new ConfigurationBuilder()
         .AddCommandLine([$"Shop:Seeds={Seeds}", $"Shop:Token={token}"]).Build().GetSection("Shop");
 }

@@ -31,6 +31,7 @@ public sealed class CollectionCommandTests(AtomicCluster cluster)
         Assert.Equal(["3 book 3", "2 book 2"],
             page["entries"]!.AsArray().Select(entry => $"{entry!["key"]} {entry["value"]!["Title"]}"));
         Assert.EndsWith($"(2 rows; continue with --after {page["next"]})", await RunAsync(line));
+        Assert.Contains("--after needs the cursor", await RunAsync($"{line} --after junk"));
         Assert.Matches(@"^1 \{.*book 1.*\}\n\(1 rows\)$", await RunAsync($"{line} --after {page["next"]}"));
     }
 

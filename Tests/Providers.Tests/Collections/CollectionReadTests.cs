@@ -1,3 +1,4 @@
+using Orleans.Raft.Extensions;
 using Orleans.Raft.Grains.Interfaces;
 
 namespace Orleans.Raft.Providers.Tests;
@@ -53,7 +54,8 @@ public sealed class CollectionReadTests(AtomicCluster cluster)
         Assert.Equal([1], await ReadAsync(EntryRange.Between(null, "ada")));
         Assert.Empty(await ReadAsync(EntryRange.Between("bob", "ada")));
         Assert.Throws<ArgumentException>(() => loans.RangeAsync(EntryRange.StartingWith(7)));
-        await Assert.ThrowsAsync<ArgumentException>(() => loans.PageAsync(1, cursor: "no cursor!"));
+        foreach (string wrong in (string[])["no cursor!", "junk", "longerjunk00", EntryCursor.Encode("books", [1])])
+            await Assert.ThrowsAsync<ArgumentException>(() => loans.PageAsync(1, cursor: wrong));
 
         ValueTask<List<int>> ReadAsync(EntryRange range) =>
             loans.RangeAsync(range).Select(loan => loan.Value).ToListAsync();

@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using System.Text;
 using Orleans.Raft.Extensions;
 
@@ -40,8 +39,10 @@ internal sealed class CollectionViews(ShellContext context, CommandArguments arg
     {
         long limit = Limit, count = 0;
         var span = EntrySpan.All(isDescending: arguments.Has("reverse"));
-        if (arguments.Option("after") is { } cursor) span = span.After(KeyOf(cursor));
-        IAsyncEnumerable<StoredEntry> entries = await FindAsync() is { } collection
+        StoredCollection? collection = await FindAsync();
+        if (collection is not null && arguments.Option("after") is { } cursor)
+            span = span.After(KeyOf(collection, cursor));
+        IAsyncEnumerable<StoredEntry> entries = collection is not null
             ? _collections.ReadAsync(collection, span, limit == long.MaxValue ? 0 : (int)limit + 1, token)
             : AsyncEnumerable.Empty<StoredEntry>();
         ReadOnlyMemory<byte> last = default;
@@ -51,7 +52,7 @@ internal sealed class CollectionViews(ShellContext context, CommandArguments arg
         {
             if (count == limit)
             {
-                next = Base64Url.EncodeToString(last.Span);
+                next = EntryCursor.Encode(collection!.Address.Name, last.Span);
                 break;
             }
             Print(entry);
@@ -62,9 +63,9 @@ internal sealed class CollectionViews(ShellContext context, CommandArguments arg
         Json?.Text("next", next);
     }
 
-    private static byte[] KeyOf(Word cursor) => Base64Url.IsValid(cursor.Bytes.Span, out int length) && length > 0
-        ? Base64Url.DecodeFromUtf8(cursor.Bytes.Span)
-        : throw new ShellException("BadOption", "--after needs the cursor that the previous page has printed");
+    private static byte[] KeyOf(StoredCollection collection, Word cursor) =>
+        EntryCursor.Decode(collection.Address.Name, cursor.ToText("--after"))
+        ?? throw new ShellException("BadOption", "--after needs the cursor that the previous page has printed");
 
     /// <returns>Null if the collection is empty.</returns>
     private async Task<StoredCollection?> FindAsync()

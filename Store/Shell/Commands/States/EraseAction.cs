@@ -38,7 +38,8 @@ internal sealed class EraseAction(ShellContext context, CommandArguments argumen
         {
             [var only] => only,
             [] => throw new ShellException(
-                "BadArgument", "no grain of this type has a state or a collection; state types lists the types"),
+                "BadArgument", "no grain of this type has a state or a collection; state types lists the types with "
+                + "states, and state collections those with collections"),
             _ => throw new ShellException("BadArgument", "several services have this grain type; add --service "
                 + string.Join(" or ", services.Select(StateWords.Name))),
         };
