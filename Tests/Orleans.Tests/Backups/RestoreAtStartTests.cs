@@ -101,7 +101,8 @@ public sealed class RestoreAtStartTests : IAsyncLifetime
         Assert.Contains("There is no folder", await RefusalAsync(options => options.RestoreFrom = Place + "-mistyped"));
         Assert.Contains("is encrypted", await RefusalAsync(options => options.RestoreFrom = Place));
         Assert.Contains("waits for its restore", await RefusalAsync(_ => { }));
-        IHost second = await StartAsync("second", Place, key);
+        IHost second =
+            await _silos.StartAsync("second", options => (options.RestoreFrom, options.Backup.KeyFile) = (Place, key));
         Assert.Equal("1", (await second.Get<IKeyValueStore>().ReadAsync("a"))?.Text);
     }
 
