@@ -171,13 +171,14 @@ internal sealed class RocksRowEngine : IRowEngine
             long memory = buffers + (long)Native.rocksdb_cache_get_usage(_database.Cache)
                 + Property("estimate-table-readers-mem");
             // RocksDB's own log holds about as much as the write buffers.
-            long disk = Property("live-sst-files-size") + buffers + _values.Bytes;
+            long values = _values.Bytes, disk = Property("live-sst-files-size") + buffers + values;
             bool slows = Property("is-write-stopped") + Property("actual-delayed-write-rate") > 0;
             long backlog = Property("estimate-pending-compaction-bytes");
             lock (_lock)
             {
                 _status = new EngineStatus(disk, memory, slows, _status.Failure)
                 {
+                    ValueFileBytes = values,
                     BacklogBytes = backlog,
                     Wait = _status.Wait,
                 };

@@ -170,8 +170,9 @@ internal sealed class ValueFiles : IValueFiles
             ulong[] closable = [.. _handles.Keys.Where(open => !_new.ContainsKey(open))];
             if (closable.Length > 0) Close(closable[Random.Shared.Next(closable.Length)]);
         }
-        SafeFileHandle handle = FileShortage.Run(() => BusyFiles.OfThisSystem.Run(() => File.OpenHandle(
-            PathOf(file), FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete)));
+        // Neighbouring values belong to unrelated keys, so the system must not read ahead.
+        SafeFileHandle handle = FileShortage.Run(() => BusyFiles.OfThisSystem.Run(() => File.OpenHandle(PathOf(file),
+            FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete, FileOptions.RandomAccess)));
         if (!_handles.TryAdd(file, handle)) handle.Dispose();
     }
 

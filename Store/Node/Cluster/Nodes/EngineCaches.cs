@@ -22,7 +22,8 @@ internal sealed class EngineCaches(StoreNodeOptions options)
     /// <param name="takenBytes">See <see cref="MemoryShares.CacheBytes"/>.</param>
     public void Limit(EngineAccess engine, MemoryShares shares, int nodes, long takenBytes, TimeSpan now)
     {
-        (long rows, long blocks) = shares.CacheBytes(takenBytes, engine.Engine.Status.DiskBytes);
+        EngineStatus status = engine.Engine.Status;
+        (long rows, long blocks) = shares.CacheBytes(takenBytes, status.DiskBytes - status.ValueFileBytes);
         engine.LimitCaches(options.RowCacheBytes ?? rows);
         engine.Engine.LimitCache(blocks);
         if (now - _start.At < Period) return;

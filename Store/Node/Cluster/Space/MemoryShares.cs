@@ -74,7 +74,7 @@ internal readonly record struct MemoryShares(
         Math.Min((2 * LogBytes) - logBytes, WaitBytes - pooledBytes);
 
     /// <param name="takenBytes">What is neither in the pool nor a waiting request, such as sessions.</param>
-    /// <param name="diskBytes">The size of the engine's files.</param>
+    /// <param name="diskBytes">The size of the engine's sorted files. Value files have no indexes.</param>
     public (long Rows, long Engine) CacheBytes(long takenBytes, long diskBytes)
     {
         long left = BoundBytes - RequestBytes - WriteBufferBytes - WaitBytes - takenBytes;

@@ -118,6 +118,9 @@ internal interface IEngineFile : IDisposable
 /// <param name="Failure">Why it takes no more writes until it is opened again; null while it does.</param>
 internal sealed record EngineStatus(long DiskBytes, long MemoryBytes, bool SlowsWrites, IOException? Failure)
 {
+    /// <summary>The part of <see cref="DiskBytes"/> that the <see cref="IValueFiles"/> take.</summary>
+    public long ValueFileBytes { get; init; }
+
     /// <summary>How much the engine still has to merge. A merge may write that much before it frees any.</summary>
     public long BacklogBytes { get; init; }
 

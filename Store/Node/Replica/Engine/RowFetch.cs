@@ -12,8 +12,9 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
     /// <summary>More keys than this are shared among workers, so that the disk gets several requests at once.</summary>
     private const int KeysPerWorker = 32;
 
-    /// <summary>A reply holds only a few pages, however many scans were asked for.</summary>
-    private const int MostScannedBytes = 8 << 20;
+    /// <summary>By default, a reply takes no further page once it has this size, however many scans were asked for.
+    /// </summary>
+    private const int MaxScannedBytes = 4 << 20;
 
     /// <summary>So many keys are looked up in the cache together, so that they wait for memory at the same time.
     /// </summary>
@@ -65,9 +66,10 @@ internal sealed class RowFetch(EngineAccess access, DiskRows rows, SavedRows? sa
         KeyClip clip = end.IsEmpty ? saved.Clip.From(start) : saved.Clip.From(start).Below(end);
         (_scans ??= []).Add(() =>
         {
+            if (_scannedBytes > MaxScannedBytes) return;
             using IRowCursor? cursor = (saved with { Clip = clip }).Cursor(family);
             bool found = cursor is not null && (isReverse ? cursor.SeekBefore([]) : cursor.SeekAtOrAfter([]));
-            for (; found && mostRows > 0 && mostBytes > 0 && _scannedBytes < MostScannedBytes; mostRows--)
+            for (; found && mostRows > 0 && mostBytes > 0; mostRows--)
             {
                 // Only the use of a large value reads it.
                 int bytes = cursor!.Key.Length + (needsValues ? cursor.Value.Length : cursor.ValueBytes);
