@@ -155,8 +155,12 @@ internal static class IndexValues
     /// <summary>Writes the decimal exponent and digits, so that equal numbers of different types are equal.</summary>
     private static void AddNumber(List<byte> bytes, string text)
     {
-        string[] parts = text.TrimStart('-').Split('E');
-        string all = parts[0].Replace(".", "", StringComparison.Ordinal), digits = all.TrimStart('0');
+        ReadOnlySpan<char> unsigned = text.AsSpan().TrimStart('-');
+        int powerAt = unsigned.IndexOf('E');
+        ReadOnlySpan<char> mantissa = powerAt < 0 ? unsigned : unsigned[..powerAt];
+        int pointAt = mantissa.IndexOf('.');
+        ReadOnlySpan<char> all = pointAt < 0 ? mantissa : string.Concat(mantissa[..pointAt], mantissa[(pointAt + 1)..]);
+        ReadOnlySpan<char> digits = all.TrimStart('0');
         Tag tag = text switch
         {
             "NaN" => Tag.NaN,
@@ -168,11 +172,14 @@ internal static class IndexValues
         if (tag is not (Tag.Negative or Tag.Positive)) return;
 
         const int Bias = 1000;
-        int exponent = Bias + parts[0].Split('.')[0].Length - (all.Length - digits.Length)
-            + (parts is [_, var power] ? int.Parse(power, CultureInfo.InvariantCulture) : 0);
+        int power = powerAt < 0 ? 0 : int.Parse(unsigned[(powerAt + 1)..], CultureInfo.InvariantCulture);
+        int wholeDigits = pointAt < 0 ? mantissa.Length : pointAt, leadingZeros = all.Length - digits.Length;
+        int exponent = Bias + wholeDigits - leadingZeros + power;
         int flip = tag == Tag.Negative ? 0xff : 0;
-        int[] magnitude = [exponent >> 8, exponent & 0xff, .. digits.TrimEnd('0').Select(digit => (int)digit), 0];
-        bytes.AddRange(magnitude.Select(part => (byte)(part ^ flip)));
+        bytes.Add((byte)((exponent >> 8) ^ flip));
+        bytes.Add((byte)(exponent ^ flip));
+        foreach (char digit in digits.TrimEnd('0')) bytes.Add((byte)(digit ^ flip));
+        bytes.Add((byte)flip);
     }
 
     private static void AddTicks(List<byte> bytes, Tag tag, long ticks)
