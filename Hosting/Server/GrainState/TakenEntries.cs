@@ -23,8 +23,10 @@ internal sealed class TakenEntries(StagedChanges all, List<StagedChange> taken, 
         foreach (StagedChange first in taken)
         {
             GrainCollection collection = first.Collection!;
-            if (IsPlanned(collection)) continue;
-            EntryChanges changes = MergeChanges(collection);
+            if (_planned.Exists(one => one.Collection == collection)) continue;
+            List<StagedChange> own = taken.FindAll(one => one.Collection == collection);
+            RequireFirst(collection, own);
+            var changes = EntryChanges.Merge(own.ConvertAll(one => one.Entries!));
             _planned.Add((collection, await collection.PlanAsync(plan, changes, mayGuess)));
         }
         return plan;
@@ -48,18 +50,6 @@ internal sealed class TakenEntries(StagedChanges all, List<StagedChange> taken, 
     public void NoteCommitted()
     {
         foreach ((GrainCollection collection, PlannedHead head) in _planned) collection.NoteCommitted(head);
-    }
-
-    private bool IsPlanned(GrainCollection collection) => _planned.Exists(one => one.Collection == collection);
-
-    private EntryChanges MergeChanges(GrainCollection collection)
-    {
-        // Most commits take all that the grain has staged, which is one set of changes.
-        if (all.Staged is [var only]) return only.Entries!;
-
-        List<StagedChange> own = taken.FindAll(one => one.Collection == collection);
-        RequireFirst(collection, own);
-        return EntryChanges.Merge(own.ConvertAll(one => one.Entries!));
     }
 
     /// <summary>The grain has seen the later changes on top of the earlier ones, so they must not overtake.</summary>

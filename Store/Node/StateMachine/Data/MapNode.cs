@@ -240,8 +240,6 @@ internal abstract class MapNode(long stamp)
     {
         int high = low + 1;
         while (high < Count && _prefixes[high] == prefix) high++;
-        // Long keys that are alike are often a queue's or a collection's, whose new keys come last.
-        if (high - low > 2 && Keys[high - 1].AsSpan().SequenceCompareTo(key) < 0) return high;
         while (low < high)
         {
             int middle = (low + high) >> 1;
