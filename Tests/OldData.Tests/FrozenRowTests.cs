@@ -67,8 +67,8 @@ public sealed class FrozenRowTests
             .Members.ToDictionary(past => past.Member.Name, past => past.Member.Id);
 
         Assert.Equal(("Shop.Entity", "Shop.Cart"), (layout[TypeLayout.Bases], layout[TypeLayout.FullName]));
-        Assert.Null(TypeLayout.WhyUnreadable(layout["Counts"], typeof(int?[])));
-        Assert.Contains("it was nullable", TypeLayout.WhyUnreadable(layout["Counts"], typeof(List<int>)));
+        Assert.Null(TypeLayout.WhyUnreadable(layout["Counts"], typeof(int?[]), StoredFormat.Json));
+        Assert.Contains("it was nullable", TypeLayout.WhyUnreadable(layout["Counts"], typeof(List<int>), StoredFormat.Json));
     }
 
     [Fact]

@@ -46,7 +46,7 @@ internal sealed class TypeUses(TypeRecorder recorder, StateCodecs codecs, Provid
     public async Task RequireWritableAsync(StoredRoot root, CancellationToken token)
     {
         RootUse use = UseOf(root);
-        if (use.Types.Types.Select(one => one.Type).FirstOrDefault(HotReload.HasChanged) is { } reloaded)
+        if (HotReload.FindChanged(use.Types.Types.Select(one => one.Type)) is { } reloaded)
         {
             throw new InvalidOperationException($"A hot reload has changed the members of {reloaded}, and a write "
                 + "would leave the new ones out. Nothing was written. Restart the application.");

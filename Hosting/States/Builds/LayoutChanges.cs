@@ -66,7 +66,7 @@ internal sealed class LayoutChanges(
 
         PastMember[] earlier = [.. history.Stored.Where(past => IsEarlierType(ofPart, own, past.Member))];
         string? reason = earlier
-            .Select(past => TypeLayout.WhyUnreadable(past.Member.Id, type))
+            .Select(past => TypeLayout.WhyUnreadable(past.Member.Id, type, shape.Format))
             .FirstOrDefault(why => why is not null);
         return reason is null ? null : TypeChange.Of(shape, own.Name, reason, earlier);
     }

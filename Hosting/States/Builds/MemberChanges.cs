@@ -147,6 +147,9 @@ internal sealed class MemberChanges((TypeShape Shape, TypeHistory History)[] par
         TypeShape shape, TypeHistory history, ShapeMember own, PastMember past, bool isRenamed)
     {
         ShapeMember old = past.Member;
+        if (isRenamed && !shape.Type.IsEnum && !shape.FollowsRenames)
+            return $"its serializer ignores [RenamedFrom], and may go by names. Keep the name {Shown(past)}";
+
         bool hasOtherId = old.Id != own.Id && old.Id != "" && own.Id != "";
         // The numbers of an enum's unchanged names are compared elsewhere.
         bool mayMove = shape.Type.IsEnum

@@ -17,7 +17,7 @@ internal static class TypeLayout
     /// <summary>Names the entry that has the class's full name, for a serializer that may know no aliases.</summary>
     public const string FullName = "(name)";
 
-    private const char Reference = 'r', Value = 'v', NullableValue = 'n';
+    private const char Reference = 'r', Value = 'v', NullableValue = 'n', Set = 's';
 
     /// <param name="parts">The shapes of one class and of its base classes.</param>
     public static TypeShape Of(TypeShape[] parts)
@@ -45,7 +45,7 @@ internal static class TypeLayout
     /// <summary>Judges all of a changed type but its leaves, which <see cref="ValueChanges"/> compares.</summary>
     /// <param name="stored">The <see cref="TextOf"/> the member in an earlier build.</param>
     /// <returns>Null if every stored value can be read.</returns>
-    public static string? WhyUnreadable(string stored, Type declared)
+    public static string? WhyUnreadable(string stored, Type declared, StoredFormat format)
     {
         if (stored == "" || declared == typeof(object)) return null;
 
@@ -54,19 +54,26 @@ internal static class TypeLayout
         if (WithoutKinds(before) != WithoutKinds(now))
             return $"its stored values have another type. {ValueChanges.HowToChange}";
 
+        // Only the default JSON notices when a set drops duplicates. A rollback turns a list into a set again.
+        if (format != StoredFormat.Json && before.Zip(now).Any(kinds => kinds is (Set, not Set) or (not Set, Set)))
+            return $"it changes between a list and a set, which would drop duplicates. {ValueChanges.HowToChange}";
+
         bool losesNull = before.Zip(now).Contains((NullableValue, Value));
         return losesNull ? $"it was nullable, and a stored null would read as zero. {ValueChanges.HowToChange}" : null;
     }
 
     private static string WithoutKinds(string nesting) =>
-        nesting.Replace(NullableValue, Value).Replace(Reference, Value);
+        nesting.Replace(NullableValue, Value).Replace(Reference, Value).Replace(Set, Value);
 
     /// <summary>A letter for each type, and brackets around the types inside it. <c>List&lt;int?&gt;</c> is
     /// <c>r[n]</c>, and <c>Dictionary&lt;string, int&gt;</c> is <c>r{rv}</c>.</summary>
     private static string NestingOf(Type declared)
     {
         Type type = Nullable.GetUnderlyingType(declared) ?? declared;
-        char kind = type != declared ? NullableValue : type.IsValueType ? Value : Reference;
+        char kind = type != declared ? NullableValue
+            : type.IsValueType ? Value
+            : StoredDuplicates.IsSet(type) ? Set
+            : Reference;
         if (type.IsArray)
             return $"{kind}[{new string(',', type.GetArrayRank() - 1)}{NestingOf(type.GetElementType()!)}]";
         if (!type.IsGenericType || type.IsEnum) return $"{kind}";

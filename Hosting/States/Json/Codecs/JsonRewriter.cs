@@ -71,8 +71,8 @@ internal abstract class JsonRewriter(StateReader reader)
         else Replace(member.NameStart, owner.Parts[1].NameStart, []);
     }
 
-    /// <summary>Gets the <c>$type</c> of a value that is read as another type.</summary>
-    protected virtual void VisitChangedType(StoredValue name, Type present)
+    /// <summary>Gets a value whose <c>$type</c> names another type than it is read as.</summary>
+    protected virtual void VisitChangedType(StoredValue value, Type former, Type present)
     {
     }
 
@@ -143,7 +143,10 @@ internal abstract class JsonRewriter(StateReader reader)
             : place.Existing is { } existing ? ContractOf(existing.GetType()) : declared;
         if (contract?.UnderlyingType.IsAssignableTo(declared.UnderlyingType) == false
             && StoredClasses.MayBecome(contract.UnderlyingType, declared.UnderlyingType))
-            VisitChangedType(value["$type"]!, (contract = declared).UnderlyingType);
+        {
+            VisitChangedType(value, contract.UnderlyingType, declared.UnderlyingType);
+            contract = declared;
+        }
         bool outer = HasErrorHandler;
         HasErrorHandler |= contract is { OnErrorCallbacks.Count: > 0 };
         if (contract is JsonObjectContract owner && value.Kind == JsonTokenType.StartObject) VisitMembers(value, owner, place);

@@ -49,8 +49,12 @@ internal sealed class ListCodec<T>(Type type, Type named, StateCodecs codecs, Fu
             || json.TokenType != JsonTokenType.StartArray) return null;
         object? comparer = KeysOf(reader, head).Comparer;
         ICollection<T> items = Begin(reader, head, existing, comparer);
-        while (json.Read() && json.TokenType != JsonTokenType.EndArray) items.Add(reader.ReadItem<T>(ref json, Item));
-        return End(reader, head, items, comparer);
+        int count = 0;
+        for (; json.Read() && json.TokenType != JsonTokenType.EndArray; count++)
+            items.Add(reader.ReadItem<T>(ref json, Item));
+        object read = End(reader, head, items, comparer);
+        if (head.HadOtherType && read is ISet<T> set && set.Count < count) reader.ShortenedSet = Type;
+        return read;
     }
 
     /// <summary>Handles a list that has occurred before.</summary>

@@ -14,8 +14,13 @@ internal sealed class MemberRenamer(StateReader reader, bool readerResolves) : J
         if (readerResolves) Replace(reference, Reader.DeclareReference(reference.Text!, declared));
     }
 
-    protected override void VisitChangedType(StoredValue name, Type present) =>
-        Replace(name, new TypeName(present, Codecs.Json.Settings).Text);
+    protected override void VisitChangedType(StoredValue value, Type former, Type present)
+    {
+        Replace(value["$type"]!, new TypeName(present, Codecs.Json.Settings).Text);
+        // Json.NET does not say whether it has dropped an item, so any two items count as duplicates.
+        if (StoredDuplicates.IsSet(present) && !StoredDuplicates.IsSet(former) && value["$values"]?.Parts.Count > 1)
+            Reader.ShortenedSet = present;
+    }
 
     protected override void VisitKey(StoredValue pair, Type? key)
     {

@@ -37,6 +37,9 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
     /// <summary>If set, gets the offset of each binary copy that lies beside a <c>$json</c>.</summary>
     public HashSet<int>? Copies { get; init; }
 
+    /// <summary>The type of a set that may have dropped the duplicates of a stored list; null if none has.</summary>
+    public Type? ShortenedSet { get; set; }
+
     /// <summary>The entries of <c>$exact</c> that apply.</summary>
     public IEnumerable<ExactValue> Exact => _exact?.Values ?? Enumerable.Empty<ExactValue>();
 
@@ -305,7 +308,11 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
             if (json.TokenType != JsonTokenType.String) return null;
             if (json.ValueSpan.SequenceEqual("$binary"u8)) return BytesCodec.ReadValue(ref json, this, declared);
             if (declared.IsFreeForm) return null;
-            if (!declared.Name.Is(json.ValueSpan)) codec = codecs.Find(TextOf(ref json)!, declared);
+            if (!declared.Name.Is(json.ValueSpan))
+            {
+                codec = codecs.Find(TextOf(ref json)!, declared);
+                head = head with { HadOtherType = codec?.Name.Is(json.ValueSpan) == false };
+            }
             json.Read();
         }
         return codec?.Read(this, ref json, head, existing);
@@ -339,4 +346,4 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 /// <summary>What is known about a stored object or collection before its contents are read.</summary>
 /// <param name="Start">Its offset in the state.</param>
 /// <param name="Id">Its <c>$id</c>, or zero.</param>
-internal readonly record struct ValueHead(int Start, int Id, ExactValue? Exact);
+internal readonly record struct ValueHead(int Start, int Id, ExactValue? Exact, bool HadOtherType = false);

@@ -1,4 +1,4 @@
-using System.Collections.Concurrent;
+using System.Reflection;
 using System.Reflection.Metadata;
 using Orleans.Raft.States;
 
@@ -6,38 +6,60 @@ using Orleans.Raft.States;
 
 namespace Orleans.Raft.States;
 
-/// <summary>Notices when a hot reload changes the members of a class that is stored. Thread-safe.</summary>
+/// <summary>Notices when a hot reload adds a member to a class that is stored. Thread-safe.</summary>
 /// <remarks>The contracts, Orleans' generated code and the comparison with earlier builds all stem from the start of
 /// the process. A write would leave the new member out, so it is refused until the next start.</remarks>
 internal static class HotReload
 {
-    private static readonly ConcurrentDictionary<Type, string> s_watched = new();
-    private static readonly ConcurrentDictionary<Type, bool> s_changed = new();
+    /// <summary><c>dotnet watch</c> runs the new code for some 300 ms before it calls the handlers, so each write looks
+    /// for itself. A debugger pauses the process instead.</summary>
+    private static readonly bool s_isLate = Environment.GetEnvironmentVariable("DOTNET_WATCH") == "1";
+
+    private static readonly Lock s_lock = new();
+    private static readonly Dictionary<Module, AddedFields?> s_modules = [];
+    private static readonly HashSet<Type> s_watched = [], s_changed = [];
     private static volatile bool s_hasChanges;
 
-    public static bool HasChanges => s_hasChanges;
-
-    public static bool HasChanged(Type type) => s_changed.ContainsKey(type);
-
-    /// <summary>Remembers the members that a class has now.</summary>
-    public static void Watch(Type type)
+    public static bool HasChanges
     {
-        if (MetadataUpdater.IsSupported && MemberIds.IsOwn(type)) s_watched.TryAdd(type, MembersOf(type));
-    }
-
-    /// <summary>The runtime calls this after each hot reload, once it has cleared the caches of reflection.</summary>
-    public static void UpdateApplication(Type[]? _)
-    {
-        foreach ((Type type, string members) in s_watched)
+        get
         {
-            if (MembersOf(type) == members) continue;
-            s_changed[type] = true;
-            s_hasChanges = true;
+            if (s_isLate) UpdateApplication(null);
+            return s_hasChanges;
         }
     }
 
-    private static string MembersOf(Type type) => string.Join(',', MemberIds.Levels(type)
-        .SelectMany(level => level.GetFields(StateContracts.Declared))
-        .Select(field => $"{field.FieldType} {field.Name}")
-        .Order(StringComparer.Ordinal));
+    /// <returns>Null if none of the classes has got a member.</returns>
+    public static Type? FindChanged(IEnumerable<Type> types)
+    {
+        if (!HasChanges) return null;
+        lock (s_lock) return types.FirstOrDefault(type => LevelsOf(type).Any(s_changed.Contains));
+    }
+
+    /// <summary>From now on, a new member of the class counts as a change.</summary>
+    public static void Watch(Type type)
+    {
+        if (!MetadataUpdater.IsSupported || !MemberIds.IsOwn(type)) return;
+        lock (s_lock)
+        {
+            foreach (Module module in LevelsOf(type).Select(level => level.Module))
+                s_modules.TryAdd(module, AddedFields.Of(module));
+            if (s_isLate) UpdateApplication(null);
+            s_watched.UnionWith(LevelsOf(type));
+        }
+    }
+
+    /// <summary>The runtime calls this after each hot reload.</summary>
+    public static void UpdateApplication(Type[]? _)
+    {
+        lock (s_lock)
+        {
+            s_changed.UnionWith(s_modules.Values.SelectMany(module => module?.TakeNew() ?? [])
+                .Where(field => !field.IsStatic).Select(field => field.DeclaringType!).Where(s_watched.Contains));
+            s_hasChanges = s_changed.Count > 0;
+        }
+    }
+
+    private static IEnumerable<Type> LevelsOf(Type type) =>
+        MemberIds.Levels(type).Where(MemberIds.IsOwn).Select(MemberIds.DefinitionOf);
 }

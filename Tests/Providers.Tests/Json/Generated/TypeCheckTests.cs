@@ -19,6 +19,7 @@ public sealed class TypeCheckTests(SharedCluster cluster)
     private readonly string _service = $"Types{Guid.NewGuid():N}";
     private readonly Dictionary<string, Release> _releases = [];
     private StoredFormat _format = StoredFormat.Json;
+    private bool _isRewritten = true;
 
     [Fact]
     public async Task An_enum_may_grow_shrink_and_be_renamed_and_every_such_build_may_come_back()
@@ -197,26 +198,28 @@ public sealed class TypeCheckTests(SharedCluster cluster)
         }
     }
 
-    /// <summary>A test's process cannot be reloaded, so the test plants the members that the class had before.
-    /// </summary>
+    /// <summary>A test's process cannot be reloaded, so the test lets all fields of the build count as new.</summary>
     [Fact]
     public async Task A_write_is_refused_once_a_hot_reload_has_changed_the_members()
     {
         string build = Class(Limit);
         TypeCheck check = CheckOf(build);
+        Type state = RootOf(build).Type;
         await check.RequireWritableAsync(RootOf(build), default);
-        var watched = (IDictionary<Type, string>)FieldOf("s_watched").GetValue(null)!;
-        watched[RootOf(build).Type] = "System.Int32 Key";
+        Assert.Empty(AddedFields.Of(state.Module)!.TakeNew());
+        FieldOf<HashSet<Type>>("s_watched").Add(state);
+        FieldOf<Dictionary<Module, AddedFields?>>("s_modules")[state.Module] = new(state.Module, knownRows: 0);
 
         HotReload.UpdateApplication(null);
         Exception? refusal =
             await Xunit.Record.ExceptionAsync(() => check.RequireWritableAsync(RootOf(build), default));
-        FieldOf("s_hasChanges").SetValue(null, false);
+        FieldOf<HashSet<Type>>("s_changed").Clear();
+        HotReload.UpdateApplication(null);
 
         Assert.Contains("A hot reload has changed the members of State", refusal?.Message);
 
-        static FieldInfo FieldOf(string name) =>
-            typeof(HotReload).GetField(name, BindingFlags.NonPublic | BindingFlags.Static)!;
+        static T FieldOf<T>(string name) =>
+            (T)typeof(HotReload).GetField(name, BindingFlags.NonPublic | BindingFlags.Static)!.GetValue(null)!;
     }
 
     [Theory]
@@ -369,6 +372,30 @@ public sealed class TypeCheckTests(SharedCluster cluster)
         Assert.Matches($@"HashSet`1\[\[Item, Renamed{_service}\]\].*""\$type"":""Item, Renamed", next.Write(read));
     }
 
+    [Theory]
+    [InlineData("Text", "List<int>", "HashSet<int>"), InlineData("Text", "ISet<int>", "int[]")]
+    [InlineData("Binary", "List<List<int>>", "List<HashSet<int>>"), InlineData("Other", "IList<int>", "ISet<int>")]
+    public async Task Other_formats_allow_no_change_between_a_list_and_a_set(string format, string before, string after)
+    {
+        _format = System.Enum.Parse<StoredFormat>(format);
+        await StartAsync(Class($"[Id(1)] public {before} It {{ get; set; }}"));
+
+        string? refusal = await StartAsync(Class($"[Id(1)] public {after} It {{ get; set; }}"));
+
+        Assert.Contains("State.It: it changes between a list and a set", refusal);
+    }
+
+    [Fact]
+    public async Task An_event_cannot_rename_a_member_if_its_serializer_ignores_the_attribute()
+    {
+        (_format, _isRewritten) = (StoredFormat.Other, false);
+        await StartAsync(Class(Limit));
+
+        string? refusal = await StartAsync(Class($"[RenamedFrom(\"Limit\")] {Bonus}"));
+
+        Assert.Contains("State.Bonus: its serializer ignores [RenamedFrom]", refusal);
+    }
+
     [Fact]
     public async Task A_build_drops_the_getters_of_another_because_their_values_would_grow_stale()
     {
@@ -466,7 +493,7 @@ public sealed class TypeCheckTests(SharedCluster cluster)
         return null;
     }
 
-    private StoredRoot RootOf(string source) => new(_releases[source].ResolveType("State"), _format, IsRewritten: true);
+    private StoredRoot RootOf(string source) => new(_releases[source].ResolveType("State"), _format, _isRewritten);
 
     private TypeCheck CheckOf(string source, string? accepted = null) =>
         SiloOf(source, accepted).NewTypeCheck([RootOf(source)]);
