@@ -21,6 +21,9 @@ internal abstract record Obstacle
 
     public sealed record NoSuchVersion(long Version) : Obstacle;
 
+    /// <summary>A restore would take a state back, and leave the grain's collection as it is.</summary>
+    public sealed record HasCollection(string Name) : Obstacle;
+
     public sealed record NoSuchIndex(string? Class) : Obstacle;
 
     public sealed record SeveralIndexes : Obstacle;

@@ -56,10 +56,17 @@ internal sealed class StateOperations(IOperationCaller caller, CancellationToken
         ChangeAsync(value is null ? "state del" : "state put", address, value, allows);
 
     /// <summary>Writes a value from a history or a backup.</summary>
+    /// <remarks>A state may number the entries of a collection, so an earlier value could overwrite them.</remarks>
     /// <inheritdoc cref="WriteAsync"/>
-    public Task<RecordWrite> RestoreAsync(
-        StateAddress address, ReadOnlyMemory<byte>? value, Func<long, bool, bool> allows) =>
-        ChangeAsync("state restore", address, value, allows);
+    public async Task<RecordWrite> RestoreAsync(
+        StateAddress address, ReadOnlyMemory<byte>? value, Func<long, bool, bool> allows, bool withoutCollections)
+    {
+        IAsyncEnumerable<CollectionKind> collections = new CollectionBrowser(caller.Store)
+            .ListKindsAsync(address.Kind.Service, address.Kind.Type, name: null, token);
+        if (!withoutCollections && await collections.FirstOrDefaultAsync(token) is { } collection)
+            throw new ObstacleException(new Obstacle.HasCollection(collection.Name));
+        return await ChangeAsync("state restore", address, value, allows);
+    }
 
     private async Task<RecordWrite> ChangeAsync(
         string action, StateAddress address, ReadOnlyMemory<byte>? value, Func<long, bool, bool> allows)

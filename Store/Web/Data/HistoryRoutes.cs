@@ -79,7 +79,8 @@ internal static class HistoryRoutes
         ReadOnlyMemory<byte>? value = await ReadAsync(call, history, kept);
         // The history lists a clear with its version, so a caller may require that one.
         RecordWrite write = await new StateOperations(call, call.Token).RestoreAsync(address, value,
-            (version, isCleared) => conditions.Allow(isCleared ? 0 : version) || conditions.OnlyVersion == version);
+            (version, isCleared) => conditions.Allow(isCleared ? 0 : version) || conditions.OnlyVersion == version,
+            withoutCollections: false);
         StateRoutes.AnswerWrite(call, hasCleared: value is null, write);
     }
 

@@ -25,6 +25,9 @@ internal sealed class Refusal(int status, string code, string message) : Excepti
             NotFound("No grain with this key has a state or a version. An integer key is hexadecimal; see appKey."),
         Obstacle.NoSuchVersion missing =>
             NotFound($"The history has no version {missing.Version}. /v1/state-history lists them."),
+        Obstacle.HasCollection collection => new(409, "Refused",
+            $"The grain's collection '{collection.Name}' would not go back with its state, so nothing was written. "
+            + "To change only the state, write the version's value as an edit."),
         Obstacle.NoSuchIndex => NotFound("There is no such index. /v1/indexes lists them."),
         Obstacle.SeveralIndexes => BadArgument("Several indexes have this name. Give the class or service too."),
         Obstacle.ValueAndRange => BadArgument("Give equals, or from and before, not both."),

@@ -63,6 +63,22 @@ public sealed class CollectionCommandTests(AtomicCluster cluster)
     }
 
     [Fact]
+    public async Task A_state_is_restored_without_the_collections_only_if_the_operator_says_so()
+    {
+        string backup = Path.Combine(Path.GetTempPath(), _key);
+        await FillAsync(Shelf);
+        Assert.DoesNotContain("ERR", await RunAsync($"backup {backup}"));
+        await Shelf.DoAsync(own => own.AsShelf().Total.State = 4);
+        string restore = $"state restore shelf {_key} --from {backup}";
+
+        Assert.Contains("collection 'books' would not go back", await RunAsync(restore));
+        Assert.Equal("4", await RunAsync($"state get shelf {_key}"));
+        Assert.Equal("OK", await RunAsync($"{restore} --without-collections"));
+        Assert.Equal("3", await RunAsync($"state get shelf {_key}"));
+        File.Delete(backup);
+    }
+
+    [Fact]
     public async Task A_grain_without_states_is_no_kind_of_states_and_can_be_erased()
     {
         IPileGrain pile = cluster.Client.GetGrain<IPileGrain>(_key);

@@ -19,6 +19,9 @@ internal static class ObstacleText
         Obstacle.NoSuchGrain => BadArgument($"{NoSuchGrain}; nothing was erased"),
         Obstacle.NoSuchVersion missing =>
             BadArgument($"the history has no version {missing.Version}; state history lists the versions"),
+        Obstacle.HasCollection collection => new ShellException("Refused",
+            $"the grain's collection '{collection.Name}' would not go back with its state, so nothing was written; "
+            + $"--{StateEdits.WithoutCollections} restores only the state"),
         Obstacle.NoSuchIndex missing => BadArgument("there is no such index"
             + $"{(missing.Class is null ? "" : $" of the class '{missing.Class}'")}; state indexes lists them"),
         Obstacle.SeveralIndexes => BadArgument("several indexes have this name; name the CLASS or --service"),

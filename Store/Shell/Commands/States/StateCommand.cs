@@ -40,6 +40,7 @@ internal sealed class StateCommand : ShellCommand
         VALUE is JSON, with an array for a tuple, or else plain text such as a date or an enum's name.
         --service and --provider choose among states that are named alike.
         history lists the versions, or prints one. restore --version writes one back, as a new version.
+        restore takes no collection back, so for a grain that has one it needs --without-collections.
         erase-history deletes all versions of the grain's states except the present ones.
         erase also clears the present states, and the grain's collections. entries prints each key and value as JSON.
         recorders lists the histories and feeds. A silo whose code still adds a stopped one adds it again when it starts.
@@ -55,6 +56,7 @@ internal sealed class StateCommand : ShellCommand
     [
         OptionSpec.IfVersion, OptionSpec.KeyFile, new("version", TakesValue: false), new(KeySpelling.Option, TakesValue: false),
         new("reverse", TakesValue: false), new(KeySpelling.StoredOption, TakesValue: false),
+        new(StateEdits.WithoutCollections, TakesValue: false),
         .. new[] { "service", "provider", "limit", "file", "from", "at", "equals", "before", "namespace", "after" }
             .Select(name => new OptionSpec(name, true, IsPath: name == "file")),
     ];
@@ -148,7 +150,7 @@ internal sealed class StateCommand : ShellCommand
         "erase" => ["service", KeySpelling.Option, KeySpelling.StoredOption],
         "collections" => [.. OptionsOf("erase"), "limit"],
         "entries" => [.. OptionsOf("collections"), "reverse", "after"],
-        "restore" => [.. s_grainOptions, "if-version", "version", "from", "at", "key-file"],
+        "restore" => [.. s_grainOptions, "if-version", "version", "from", "at", "key-file", StateEdits.WithoutCollections],
         "query" => ["service", "equals", "from", "before", "limit", "reverse", KeySpelling.Option],
         "count" => ["service", "equals", "from", "before"],
         "stop-feed" or "resend-feed" => ["service", "provider", "namespace"],

@@ -7,6 +7,8 @@ namespace Orleans.Raft.Shell;
 /// <summary>The verbs of <see cref="StateCommand"/> that change one state.</summary>
 internal sealed class StateEdits(ShellContext context, CommandArguments arguments, CancellationToken token)
 {
+    public const string WithoutCollections = "without-collections";
+
     private const int MostStateBytes = 64 << 20;
 
     private readonly KeySpelling _keys = new(context, arguments, token);
@@ -45,7 +47,7 @@ internal sealed class StateEdits(ShellContext context, CommandArguments argument
 
     /// <param name="value">Null clears the state.</param>
     public async Task RestoreAsync(StateAddress address, ReadOnlyMemory<byte>? value) =>
-        Print(await _states.RestoreAsync(address, value, Allows));
+        Print(await _states.RestoreAsync(address, value, Allows, arguments.Has(WithoutCollections)));
 
     private async Task<(StateAddress, ReadOnlyMemory<byte>)> FindInAsync(BackupFile backup, StateFilter filter)
     {
