@@ -1,3 +1,4 @@
+using System.Text;
 using Orleans.Raft.KeyValue;
 using Orleans.Raft.Node;
 using Orleans.Raft.Testing;
@@ -83,7 +84,7 @@ public sealed class BackupCommandTests : ShellTests
         ShellHost source = await older.StartHostAsync();
         long last = 0;
         for (int i = 0; i < 50; i++) last = await source.Store.EnqueueAsync("mail/"u8.ToArray(), "old"u8.ToArray());
-        using var input = new MemoryStream(System.Text.Encoding.UTF8.GetBytes($"backup {Quoted("mail")}"));
+        using var input = new MemoryStream(Encoding.UTF8.GetBytes($"backup {Quoted("mail")}"));
         await new Shell.ShellSession(source.Store, older.Cluster, null, null, new()).RunAsync(input, Stream.Null);
 
         await LinesAsync($"restore {Quoted("mail")} --prefix mail/ --yes");
@@ -102,11 +103,24 @@ public sealed class BackupCommandTests : ShellTests
         for (int i = 0; i < 50; i++) last = await source.Store.EnqueueAsync("mail/rows/"u8.ToArray(), "old"u8.ToArray());
         await new StoreQueue(source.Store, "mail/rows/").TrimAsync(through: last);
         await source.Store.PutAsync("mail/reader", $"{last}");
-        using var input = new MemoryStream(System.Text.Encoding.UTF8.GetBytes($"backup {Quoted("mail")}"));
+        using var input = new MemoryStream(Encoding.UTF8.GetBytes($"backup {Quoted("mail")}"));
         await new Shell.ShellSession(source.Store, older.Cluster, null, null, new()).RunAsync(input, Stream.Null);
 
         await LinesAsync($"restore {Quoted("mail")} --prefix mail/ --yes");
         Assert.InRange(await new StoreQueue(Host.Store, "mail/rows/").EnqueueAsync("new"u8.ToArray()), last + 1, long.MaxValue);
+    }
+
+    [Fact]
+    public async Task A_restore_of_a_prefix_that_fails_after_some_rows_does_not_claim_that_nothing_was_changed()
+    {
+        await LinesAsync($"batch {string.Join(' ', Enumerable.Range(0, 150).Select(i => $"put k{i} 1"))}");
+        await LinesAsync($"backup {Quoted("full")}");
+        using MemoryStream input = new(Encoding.UTF8.GetBytes($"restore {Quoted("full")} --prefix k --yes")), output = new();
+
+        await new Shell.ShellSession(new StoreOfOneCommit(Host.Store), _cluster.Cluster, null, null, new())
+            .RunAsync(input, output);
+
+        Assert.Matches("OutcomeUnknown.* stopped with 100 rows restored", Encoding.UTF8.GetString(output.ToArray()));
     }
 
     [Fact]
@@ -128,4 +142,14 @@ public sealed class BackupCommandTests : ShellTests
     protected override async Task StopHostAsync() => await _cluster.DisposeAsync();
 
     private string Quoted(string name) => $"'{PathOf(name)}'";
+
+    private sealed class StoreOfOneCommit(IKeyValueStore inner) : FakeStore(inner)
+    {
+        private int _commits;
+
+        public override Task<TransactionResult> CommitAsync(
+            StoreTransaction transaction, CancellationToken cancellationToken = default) => _commits++ == 0
+            ? base.CommitAsync(transaction, cancellationToken)
+            : throw new UnavailableException("The group has no leader.");
+    }
 }

@@ -81,6 +81,11 @@ internal sealed class SiloSecurity : IDisposable
     /// <summary>Why the silo admits other callers than its operator may believe; null if it does not.</summary>
     public string? Problem => Rules.WhyNotAsSet ?? Certificates?.WhyStale ?? WhyOpen;
 
+    /// <summary>Whether the silo has certificates, and serves no caller that has neither a certificate nor a token.
+    /// </summary>
+    public bool IsClosedByCertificates =>
+        Certificates is not null && (Tls.Clients == TlsPeer.Certified || Rules.Everybody == Access.None);
+
     /// <summary>Whether the traffic of this silo is encrypted, and plain callers are refused.</summary>
     public bool IsEncrypted => !Tls.AllowsPlain;
 

@@ -23,6 +23,18 @@ public sealed class SecuritySettingsTests : IDisposable
     private readonly TestAuthority _authority = new();
 
     [Theory]
+    [InlineData(false, null, true), InlineData(true, null, false), InlineData(true, $"data-{Token}", true)]
+    public void Certificates_close_a_cluster_unless_a_client_needs_nothing(bool isOptional, string? token, bool isClosed)
+    {
+        OrleansRaftSiloSecurityOptions options = _authority.Options("silo-1");
+        (options.TlsOptionalClientCert, options.AdminToken, options.DataToken) = (isOptional, Token, token);
+
+        using var security = new SiloSecurity(options, NullLogger.Instance);
+
+        Assert.Equal(isClosed, security.IsClosedByCertificates);
+    }
+
+    [Theory]
     [InlineData("AdminToken must hold", "AdminToken=hunter2")]
     [InlineData("AdminToken must hold", "AdminToken=")]
     [InlineData("AdminToken must hold", $"AdminToken=#{Token}")]

@@ -57,7 +57,7 @@ internal sealed class AccessAdministration(
     public async Task<SecretStatus> DescribeAsync()
     {
         if (security.Secret.Current is not { Id: var current })
-            return new SecretStatus(!security.Tls.AllowsPlain || security.Tls.ChecksAccounts, [], []);
+            return new SecretStatus(security.IsClosedByCertificates, [], []);
         SecretSurvey survey = await keeper.SurveyAsync(findsAbsent: true);
         (SecretReport[] reports, bool isOpen) = (survey.Reports, survey.IsOpen);
         List<string> obstacles =

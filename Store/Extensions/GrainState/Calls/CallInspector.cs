@@ -49,11 +49,12 @@ internal sealed class CallInspector(IKeyValueStore store)
         IAsyncEnumerable<WaitingCall> calls = ListWaitingAsync(token)
             .Where(one => service is null || service == NameOf(one.Keys)).Select(one => one.Waiting)
             .Where(one => $"{one.Call.Target}" == target || $"{one.Call.Target with { Key = "" }}" == $"{target}/");
-        await Together.ForEachAsync(calls, atOnce: 64, call =>
-        {
-            count++;
-            return _store.DeleteAsync(call.Key, CallKeys.Family, token);
-        }, token);
+        await PartialChange.RunAsync(() => count, "waiting calls deleted",
+            () => Together.ForEachAsync(calls, atOnce: 64, async call =>
+            {
+                await _store.DeleteAsync(call.Key, CallKeys.Family, token);
+                Interlocked.Increment(ref count);
+            }, token));
         return count;
     }
 

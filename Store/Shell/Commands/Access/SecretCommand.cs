@@ -11,9 +11,9 @@ internal sealed class SecretCommand : ShellCommand
     public override string Summary => "Says whether the cluster is closed, and who holds a change of its secret back.";
 
     public override string Details => """
-        The first line begins with open or closed, and with closed only if the cluster has a secret. Each line that
-        begins with "waits:" names a silo, a client or data that keeps the cluster open, or that still needs an older
-        secret. Secrets are shown as ids.
+        The first line begins with open or closed, and with closed only if the cluster has a secret or certificates.
+        Each line that begins with "waits:" names a silo, a client or data that keeps the cluster open, or that still
+        needs an older secret. Secrets are shown as ids.
         An open cluster closes by itself once all silos have the secret. close does so now, although it cuts off clients
         without a token.
         """;
@@ -34,21 +34,18 @@ internal sealed class SecretCommand : ShellCommand
             return;
         }
         SecretStatus status = await context.RequireAccess().DescribeAsync();
-        // A checklist that asks for a closed cluster must not pass without a secret.
-        bool isClosed = status is { IsClosed: true, Secrets: not [] };
         if (context.Output.Json is { } json)
         {
-            json.Flag("closed", isClosed).Texts("secrets", status.Secrets).Texts("waits", status.Obstacles);
+            json.Flag("closed", status.IsClosed).Texts("secrets", status.Secrets).Texts("waits", status.Obstacles);
             return;
         }
-        context.Output.Text($"{(isClosed ? "closed" : "open")}: {Summarize(status)}");
+        context.Output.Text($"{(status.IsClosed ? "closed" : "open")}: {Summarize(status)}");
         foreach (string obstacle in status.Obstacles) context.Output.Text($"waits: {obstacle}");
     }
 
     private static string Summarize(SecretStatus status) => status switch
     {
-        { Secrets: [], IsClosed: true } =>
-            "the silo has no secret; it serves only its own machine, or only callers with certificates",
+        { Secrets: [], IsClosed: true } => "the silo has certificates, and no secret",
         { Secrets: [] } => "the silo has no secret",
         { IsClosed: false, Obstacles: [] } =>
             $"all silos have the secret {status.Secrets[0]}, and close within a minute",

@@ -64,7 +64,7 @@ internal sealed class PrefixRestore(IKeyValueStore store, BackupFile backup, Rea
                     row.TimeToLiveMilliseconds == 0 ? null : TimeSpan.FromMilliseconds(row.TimeToLiveMilliseconds);
                 writes.Put(row.Key, row.Value, left, row.Family);
             }
-            await writes.CommitAsync(token);
+            await PartialChange.RunAsync(() => written, "rows restored", () => writes.CommitAsync(token));
             progress(written += rows.Length);
         }
         return written;

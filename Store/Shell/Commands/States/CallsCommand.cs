@@ -103,15 +103,19 @@ internal sealed class CallsCommand : ShellCommand
             .Select(one => (one.Service, one.Letter.Id)).Where(one => wanted == "all" || one.Id == wanted)
             .ToListAsync(token);
         long count = 0;
-        foreach ((string service, string id) in letters)
+        string done = $"dead letters {(resends ? "sent again" : "deleted")}";
+        await PartialChange.RunAsync(() => count, done, async () =>
         {
-            if (await (resends ? calls.ResendAsync(service, id, token) : calls.DiscardAsync(service, id, token)))
-                count++;
-        }
+            foreach ((string service, string id) in letters)
+            {
+                if (await (resends ? calls.ResendAsync(service, id, token) : calls.DiscardAsync(service, id, token)))
+                    count++;
+            }
+        });
         if (count == 0 && wanted != "all")
             throw new ShellException("BadArgument", $"there is no dead letter {word.Quoted}; see calls dead");
         if (context.Output.Json is { } json) json.Flag("ok", true).Number(resends ? "resent" : "deleted", count);
-        else context.Output.Line($"({count} dead letters {(resends ? "sent again" : "deleted")})");
+        else context.Output.Line($"({count} {done})");
     }
 
     private static async Task GiveUpAsync(
