@@ -105,6 +105,7 @@ internal sealed class StatePairs(StateStore states, MoveStages stages, IGrainSto
                 if (own?.Value is { } bytes)
                 {
                     theirs.State = state.Deserialize<T>(bytes, states.Options)!;
+                    states.Options.FindDuplicates()?.RequireNone(theirs.State, holder: null);
                     await other.WriteStateAsync(state.Name, state.Grain, theirs, token);
                 }
                 else

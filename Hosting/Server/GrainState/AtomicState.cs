@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using Orleans.Raft.Extensions;
+using Orleans.Raft.States;
 
 namespace Orleans.Raft.Server;
 
@@ -96,10 +97,14 @@ internal sealed class AtomicState<T>(RaftGrainStorage storage, StateRecord recor
 
     public override bool Finish()
     {
-        ReadOnlyMemory<byte> after = record.Serialize(holder.State, States.Options, holder);
+        StoredDuplicates? duplicates = States.Options.FindDuplicates();
+        ReadOnlyMemory<byte> after = duplicates?.SetOf(holder) is null
+            ? record.Serialize(holder.State, States.Options, holder)
+            : Serialize();
         if (_cleared is { } empty && after.Span.SequenceEqual(empty.Span)) _change = States.Clear<T>();
         else if (IsWritten || XxHash128.HashToUInt128(after.Span) != _storedHash)
             _change = States.ChangeOf(after, holder.State);
+        if (_change?.Value is not null) duplicates?.RequireNone(holder.State, holder);
         return _change is not null;
     }
 
@@ -114,7 +119,14 @@ internal sealed class AtomicState<T>(RaftGrainStorage storage, StateRecord recor
     {
         (holder.RecordExists, T? value) = (_existed, holder.State);
         bool hasChanged = HasChanged();
-        if (hasChanged) value = await record.DeserializeAsync<T>(_before, States.Options, default, holder);
+        if (hasChanged)
+        {
+            // The remembered bytes lack the duplicates that the store still has.
+            StoredDuplicates? duplicates = States.Options.FindDuplicates();
+            Type? set = duplicates?.SetOf(holder);
+            value = await record.DeserializeAsync<T>(_before, States.Options, default, holder);
+            duplicates?.Remember(value, holder, set);
+        }
         storage.Replace(record, holder, value);
         return hasChanged;
     }
@@ -147,5 +159,5 @@ internal sealed class AtomicState<T>(RaftGrainStorage storage, StateRecord recor
         }
     }
 
-    private ReadOnlyMemory<byte> Serialize() => States.Options.Serialize(holder.State, holder).ToMemory();
+    private ReadOnlyMemory<byte> Serialize() => States.Options.SerializeUnstored(holder.State, holder).ToMemory();
 }

@@ -30,6 +30,12 @@ internal static class NamedStates
             ? json.SerializeFor(holder, state)
             : options.GrainStorageSerializer.Serialize(state);
 
+    /// <inheritdoc cref="StateJson.SerializeUnstored"/>
+    public static BinaryData SerializeUnstored<T>(this OrleansRaftStateOptions options, T state, object? holder) =>
+        options.GrainStorageSerializer is StateJson json
+            ? json.SerializeUnstored(holder, state)
+            : options.GrainStorageSerializer.Serialize(state);
+
     /// <summary>Makes a new object from bytes that this silo has just serialized. Never waits for the store.</summary>
     public static T? ReadBack<T>(this OrleansRaftStateOptions options, ReadOnlyMemory<byte> written) =>
         options.GrainStorageSerializer is StateJson json
@@ -60,11 +66,18 @@ internal static class NamedStates
     }
 
     public static bool HoldsUnknown(this OrleansRaftStateOptions options, object holder) =>
-        options.GrainStorageSerializer is StateJson json && json.Codecs.Unknown.AreIn(holder);
+        options.GrainStorageSerializer is StateJson json && json.Codecs.Unknown.HasLeftOut(holder);
 
     /// <summary>For a holder whose state no longer exists.</summary>
-    public static void ForgetUnknown(this OrleansRaftStateOptions options, object? holder) =>
+    public static void ForgetUnknown(this OrleansRaftStateOptions options, object? holder)
+    {
         (options.GrainStorageSerializer as StateJson)?.Codecs.Unknown.Forget(holder);
+        options.FindDuplicates()?.Remember(state: null, holder, set: null);
+    }
+
+    /// <summary>Null unless the storage has the default format.</summary>
+    public static StoredDuplicates? FindDuplicates(this OrleansRaftStateOptions options) =>
+        (options.GrainStorageSerializer as StateJson)?.Codecs.Unknown.Duplicates;
 
     private static Task RecordTypesAsync(
         this OrleansRaftStateOptions options, StoredRoot? root, CancellationToken token)

@@ -82,6 +82,6 @@ internal sealed class StateSurvey(
             // The change itself may make the state unreadable, and the refusal then names it.
             return false;
         }
-        return !json.Codecs.Unknown.AreIn(holder);
+        return !json.Codecs.Unknown.HasLeftOut(holder);
     }
 }

@@ -13,7 +13,7 @@ internal sealed class TransactionalCopier<T>(DeepCopier<T> copier,
     [FromKeyedServices(OrleansRaftStateOptions.JsonSerializerKey)] IGrainStorageSerializer serializer)
     : ITransactionDataCopier<T>
 {
-    public T DeepCopy(T original) => serializer is StateJson json && json.Codecs.Unknown.AreIn(original)
-        ? json.ReadBack<T>(json.Serialize(original).ToMemory())!
+    public T DeepCopy(T original) => serializer is StateJson json && json.Codecs.Unknown.HasLeftOut(original)
+        ? json.Copy(original)
         : copier.Copy(original)!;
 }

@@ -18,6 +18,14 @@ internal sealed class StateJson(Late<StateCodecs> codecs, SystemTextJsonStates t
     /// <inheritdoc cref="Serialize{T}(T)"/>
     public BinaryData SerializeFor<T>(object? holder, T? input)
     {
+        if (holder != UnknownMembers.LeftOut) Codecs.Unknown.Duplicates.RequireNone(input, holder);
+        return SerializeUnstored(holder, input);
+    }
+
+    /// <summary>Gives bytes that are only compared or read back. They may lack <see cref="StoredDuplicates"/>.
+    /// </summary>
+    public BinaryData SerializeUnstored<T>(object? holder, T? input)
+    {
         if (Codecs.IsCompiled) return new(StateWriter.Write(Codecs, input, typeof(T), holder).Finish(Codecs));
         // With an application's own settings, only a read shows what comes back.
         var written = new WrittenState(input, typeof(T),
@@ -49,6 +57,14 @@ internal sealed class StateJson(Late<StateCodecs> codecs, SystemTextJsonStates t
     /// <summary>Reads what this silo has just written. That has no former names, so it never needs the store.</summary>
     public T? ReadBack<T>(ReadOnlyMemory<byte> written) =>
         (T?)Codecs.Unknown.Read(written, typeof(T), new(Codecs, mayLoad: false), holder: null);
+
+    /// <summary>Copies a state together with what its read has left out.</summary>
+    public T Copy<T>(T original)
+    {
+        T copy = ReadBack<T>(SerializeUnstored(holder: null, original).ToMemory())!;
+        Codecs.Unknown.Duplicates.Remember(copy, holder: null, Codecs.Unknown.Duplicates.SetOf(original));
+        return copy;
+    }
 
     /// <param name="mayLackClass">If false, a missing class is an error.</param>
     /// <returns>False if the names of members, or else of classes, must be looked up first.</returns>

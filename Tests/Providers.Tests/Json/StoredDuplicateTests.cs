@@ -11,24 +11,38 @@ public sealed class StoredDuplicateTests(SharedCluster cluster)
     private readonly object _holder = new();
     private JsonSilo _silo = new(cluster.Silo);
 
-    [Fact]
-    public async Task A_list_without_duplicates_is_read_and_written_as_a_set()
+    [Theory, InlineData(null), InlineData(TypeNameHandling.All), InlineData(TypeNameHandling.None)]
+    public async Task A_list_without_duplicates_is_read_and_written_as_a_set(TypeNameHandling? ofJsonNet)
     {
+        LeaveToJsonNet(ofJsonNet);
+
         WithSet read = await ReadAsync<WithSet>("a", "b");
 
         Assert.Equal(["a", "b"], _silo.Read<WithSet>(Write(read)).Tags.Order());
     }
 
-    [Theory, InlineData(false), InlineData(true)]
-    public async Task Duplicates_are_read_but_not_dropped_by_a_write(bool isLeftToJsonNet)
+    [Fact]
+    public async Task The_interface_of_a_set_follows_the_same_rule()
     {
-        if (isLeftToJsonNet) _silo = new(cluster.Silo, settings => settings.Formatting = Formatting.Indented);
+        Assert.Contains("\"b\"", Write(await ReadAsync<WithAnySet>("a", "b")));
+
+        WithAnySet read = await ReadAsync<WithAnySet>("a", "a");
+
+        Assert.Throws<ArgumentException>(() => Write(read));
+    }
+
+    [Theory, InlineData(null), InlineData(TypeNameHandling.All), InlineData(TypeNameHandling.None)]
+    public async Task Duplicates_are_read_but_not_dropped_by_a_write(TypeNameHandling? ofJsonNet)
+    {
+        LeaveToJsonNet(ofJsonNet);
 
         WithSet read = await ReadAsync<WithSet>("a", "b", "a");
 
         Assert.Equal(["a", "b"], read.Tags.Order());
         Assert.Contains("[DropDuplicates]", Assert.Throws<ArgumentException>(() => _silo.Write(read)).Message);
         Assert.Throws<ArgumentException>(() => Write(read with { }));
+        WithSet copyOfTransaction = _silo.Json.Copy(read);
+        Assert.Throws<ArgumentException>(() => _silo.Write(copyOfTransaction));
     }
 
     [Fact]
@@ -57,6 +71,13 @@ public sealed class StoredDuplicateTests(SharedCluster cluster)
         Assert.Equal(["a", "b"], _silo.Read<WithDeclaredSet>(Write(read)).Tags.Order());
     }
 
+    private void LeaveToJsonNet(TypeNameHandling? types)
+    {
+        if (types is not { } own) return;
+        _silo = new(cluster.Silo,
+            settings => (settings.Formatting, settings.TypeNameHandling) = (Formatting.Indented, own));
+    }
+
     private async Task<T> ReadAsync<T>(params List<string> tags)
     {
         string json = _silo.Write(new WithList(tags)).Replace(nameof(WithList), typeof(T).Name);
@@ -70,6 +91,9 @@ public sealed class StoredDuplicateTests(SharedCluster cluster)
 
     [GenerateSerializer]
     public sealed record WithSet(HashSet<string> Tags);
+
+    [GenerateSerializer]
+    public sealed record WithAnySet(ISet<string> Tags);
 
     [GenerateSerializer]
     public sealed record WithImmutableSet(ImmutableHashSet<string> Tags);

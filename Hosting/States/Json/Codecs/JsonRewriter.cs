@@ -71,8 +71,13 @@ internal abstract class JsonRewriter(StateReader reader)
         else Replace(member.NameStart, owner.Parts[1].NameStart, []);
     }
 
-    /// <summary>Gets a value whose <c>$type</c> names another type than it is read as.</summary>
-    protected virtual void VisitChangedType(StoredValue value, Type former, Type present)
+    /// <summary>Gets the <c>$type</c> of a value that is read as another type.</summary>
+    protected virtual void VisitChangedType(StoredValue name, Type present)
+    {
+    }
+
+    /// <param name="former">The type that the value names; null if it names none.</param>
+    protected virtual void VisitList(StoredValue value, Type? former, Type present)
     {
     }
 
@@ -141,12 +146,11 @@ internal abstract class JsonRewriter(StateReader reader)
         string? type = TypeNameOf(value, place.Types);
         JsonContract? contract = type is not null ? Codecs.Classes.ContractOf(type)
             : place.Existing is { } existing ? ContractOf(existing.GetType()) : declared;
+        if (declared is JsonArrayContract)
+            VisitList(value, type is null ? null : contract?.UnderlyingType, declared.UnderlyingType);
         if (contract?.UnderlyingType.IsAssignableTo(declared.UnderlyingType) == false
             && StoredClasses.MayBecome(contract.UnderlyingType, declared.UnderlyingType))
-        {
-            VisitChangedType(value, contract.UnderlyingType, declared.UnderlyingType);
-            contract = declared;
-        }
+            VisitChangedType(value["$type"]!, (contract = declared).UnderlyingType);
         bool outer = HasErrorHandler;
         HasErrorHandler |= contract is { OnErrorCallbacks.Count: > 0 };
         if (contract is JsonObjectContract owner && value.Kind == JsonTokenType.StartObject) VisitMembers(value, owner, place);

@@ -14,11 +14,18 @@ internal sealed class MemberRenamer(StateReader reader, bool readerResolves) : J
         if (readerResolves) Replace(reference, Reader.DeclareReference(reference.Text!, declared));
     }
 
-    protected override void VisitChangedType(StoredValue value, Type former, Type present)
+    protected override void VisitChangedType(StoredValue name, Type present) =>
+        Replace(name, new TypeName(present, Codecs.Json.Settings).Text);
+
+    /// <summary>Json.NET does not say whether a set has dropped an item. Only the class knows whether two objects are
+    /// equal, so those of a former list count as duplicates.</summary>
+    protected override void VisitList(StoredValue value, Type? former, Type present)
     {
-        Replace(value["$type"]!, new TypeName(present, Codecs.Json.Settings).Text);
-        // Json.NET does not say whether it has dropped an item, so any two items count as duplicates.
-        if (StoredDuplicates.IsSet(present) && !StoredDuplicates.IsSet(former) && value["$values"]?.Parts.Count > 1)
+        if (!StoredDuplicates.IsSet(present) || (former is not null && StoredDuplicates.IsSet(former))) return;
+        List<StoredValue> items = (value["$values"] ?? value).Parts;
+        string[] tokens =
+            [.. items.Where(item => item.IsOneToken).Select(item => Convert.ToHexString(OriginalOf(item)))];
+        if (tokens.Distinct().Count() < tokens.Length || (former is not null && items.Count - tokens.Length > 1))
             Reader.ShortenedSet = present;
     }
 

@@ -17,20 +17,22 @@ internal sealed class UnknownMembers(StateCodecs codecs)
     public static readonly object LeftOut = new();
 
     private readonly ConditionalWeakTable<object, Origin> _origins = [];
-    private readonly StoredDuplicates _duplicates = new();
     private volatile bool _isUsed;
 
-    /// <summary>False until a read has left something out. Until then, reads and writes look nothing up.</summary>
+    /// <summary>False until a read has met an unknown member. Reads and writes then look nothing up.</summary>
     public bool IsUsed => _isUsed;
 
-    public bool AreIn(object? state) =>
-        _isUsed && state is not null && (_origins.TryGetValue(state, out _) || _duplicates.AreIn(state));
+    /// <summary>A read leaves those out too, but a write cannot keep them.</summary>
+    public StoredDuplicates Duplicates { get; } = new();
+
+    public bool AreIn(object? state) => _isUsed && state is not null && _origins.TryGetValue(state, out _);
+
+    /// <summary>Whether the read of a state, or for a holder, has left members or duplicates out.</summary>
+    public bool HasLeftOut(object? owner) => AreIn(owner) || Duplicates.SetOf(owner) is not null;
 
     public void Forget(object? holder)
     {
-        if (!_isUsed || holder is null) return;
-        _origins.Remove(holder);
-        _duplicates.Forget(holder);
+        if (_isUsed && holder is not null) _origins.Remove(holder);
     }
 
     /// <summary>Reads a state, and remembers its unknown members.</summary>
@@ -42,11 +44,11 @@ internal sealed class UnknownMembers(StateCodecs codecs)
                 var whole = new StateReader(codecs, stored, names);
                 return (whole, whole.Read(declared));
             });
-            Forget(holder);
-            if (state is null) return null;
             // A rehearsal reports the members that the build lacks.
-            if (reader.MayHaveUnknown && codecs.Names.Rehearsed is null) Remember(reader, state, declared, holder);
-            if (reader.ShortenedSet is { } set && _duplicates.TryRemember(state, holder, set)) _isUsed = true;
+            if (state is not null && reader.MayHaveUnknown && codecs.Names.Rehearsed is null)
+                Remember(reader, state, declared, holder);
+            else Forget(holder);
+            Duplicates.Remember(state, holder, reader.ShortenedSet);
             return state;
         });
 
@@ -66,7 +68,6 @@ internal sealed class UnknownMembers(StateCodecs codecs)
     {
         if (holder == LeftOut) return written;
         if (written.State is null) Forget(holder);
-        else _duplicates.RequireNone(written.State, holder);
         Origin? origin = OriginOf(written.State) ?? OriginOf(holder);
         if (origin is null && ids?.Keys.Any(AreIn) != true) return written;
         return Merge(written, holder, origin, ids ?? [], lists ?? []);

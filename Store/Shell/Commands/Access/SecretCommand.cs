@@ -45,7 +45,7 @@ internal sealed class SecretCommand : ShellCommand
 
     private static string Summarize(SecretStatus status) => status switch
     {
-        { Secrets: [], IsClosed: true } => "the silo has certificates, and no secret",
+        { Secrets: [], IsClosed: true } => "the silo has no secret, but admits no stranger",
         { Secrets: [] } => "the silo has no secret",
         { IsClosed: false, Obstacles: [] } =>
             $"all silos have the secret {status.Secrets[0]}, and close within a minute",
