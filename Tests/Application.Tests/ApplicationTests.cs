@@ -26,7 +26,7 @@ public sealed class ApplicationTests : IAsyncLifetime
     {
         int count = Environment.GetEnvironmentVariable("APPLICATION_SEEDS") is { } text
             ? int.Parse(text)
-            : Effort.Of(80, thorough: 1000);
+            : Effort.Of(48, thorough: 1000);
         await _swarm.RunAsync(Draw(Effort.Seed, count));
 
         // The slow features are rare, so chance alone would need thousands of seeds.

@@ -19,7 +19,7 @@ public sealed class SampleTests : IDisposable
     public SampleTests() => Environment.SetEnvironmentVariable("PATH",
         Path.GetFullPath(Path.Combine(typeof(object).Assembly.Location, "../../../..")));
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task Three_silos_and_a_client_keep_their_state_when_the_AppHost_restarts()
     {
         await RunAsync(async app =>

@@ -14,7 +14,7 @@ public sealed class FileShortageTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    [LinuxFact("prlimit")]
+    [LinuxFact("prlimit"), Trait(Tier.Name, Tier.Thorough)]
     public async Task The_store_resumes_after_its_engine_and_its_log_could_open_no_file()
     {
         ProcessStartInfo start = ProgramFiles.Command(Path.Combine(AppContext.BaseDirectory, "Orleans.Raft.Embedded.dll"),

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Raft.Testing;
 
 namespace Orleans.Raft.OldData.Tests;
 
@@ -7,6 +8,8 @@ namespace Orleans.Raft.OldData.Tests;
 public sealed class ApplicationTests
 {
     public static TheoryData<string> Releases => Archive.Since("0.2.0");
+
+    public static TheoryData<string> SomeReleases => [.. Effort.ThirdOrAll<string>(Releases)];
 
     public static TheoryData<string> ReleasesWithContinuousBackups => Archive.Since("0.4.0");
 
@@ -18,7 +21,7 @@ public sealed class ApplicationTests
         await RequireWholeAsync(archive, await silos.StartAsync(SampleApplication.Silos, seeds: 3));
     }
 
-    [Theory, MemberData(nameof(Releases))]
+    [Theory, MemberData(nameof(SomeReleases))]
     public async Task The_directories_open_whole_with_one_silo_lost(string release)
     {
         using var archive = new Archive(release, "application");

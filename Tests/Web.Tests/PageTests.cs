@@ -115,6 +115,7 @@ public sealed partial class PageTests(EmbeddedSite site) : BrowserTest, IClassFi
             ("data?show=streams", "Dead letters"), ("data?show=calls", "Dead letters of calls"),
             ("data?show=collections&type=account&key=ada", "Entries of account/ada"), ("space", "Store directories"),
         ];
+        (string, string)[] audited = Effort.ThirdOrAll(views);
         foreach ((string place, string heading) in views)
         {
             await Page.GotoAsync($"{site.Api.Address}/#{place}");
@@ -122,6 +123,7 @@ public sealed partial class PageTests(EmbeddedSite site) : BrowserTest, IClassFi
             if (place == "heat") await Expect(Page.GetByText("cart grains")).ToBeVisibleAsync();
             if (place == "overview" && MakesPicture)
                 await Page.ScreenshotAsync(new() { Path = Path.Combine(ProgramFiles.Repository!, "docs/page.png") });
+            if (!audited.Contains((place, heading))) continue;
             await CheckAsync($"{heading}, light and wide");
             await Page.EmulateMediaAsync(new() { ColorScheme = ColorScheme.Dark });
             await Page.SetViewportSizeAsync(375, 700);

@@ -13,7 +13,7 @@ public sealed class EmbeddedRunTests(ITestOutputHelper output)
     /// The run continues until a complete history has been checked and every fault that this machine allows has
     /// occurred.
     /// </summary>
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task The_embedded_host_keeps_its_guarantees_under_kills_stops_and_full_disks()
     {
         int seconds = Environment.GetEnvironmentVariable("CHAOS_SECONDS") is { Length: > 0 } given

@@ -39,7 +39,7 @@ public sealed class ElectionQueueTests
         Assert.All(cluster.Nodes.Values.SelectMany(node => node.Replicas), replica => Assert.NotNull(replica.Leader));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public void Queued_elections_wait_while_many_replicas_open_but_not_for_a_slow_disk()
     {
         StoreCluster cluster = StoreCluster.Start(new StoreClusterOptions { Groups = 1500 });

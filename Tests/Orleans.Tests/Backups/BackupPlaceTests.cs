@@ -74,7 +74,7 @@ public sealed class BackupPlaceTests
         await CheckAsync(name => server.PlaceOf(name), server.PlaceOf("app", "missing"));
     });
 
-    [OwnNetworkFact, Trait(Tier.Name, Tier.All)]
+    [OwnNetworkFact, Trait(Tier.Name, Tier.Thorough)]
     public Task A_far_bucket_keeps_the_contract() => OwnNetwork.RunAsync(static async () =>
     {
         await using StrictBucket bucket = await StrictBucket.StartAsync();

@@ -86,7 +86,7 @@ public sealed class LineageTests : IAsyncLifetime
         for (int id = 0; id < 9; id++) Assert.Equal("saved", await restored.Get<IGrainFactory>().GetGrain<IDraftGrain>(id).Type(""));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task A_demotion_warns_without_a_standby_names_its_caller_and_ships_what_grains_save()
     {
         IHost first = await _silos.StartShippingAsync("first", Place);

@@ -118,7 +118,7 @@ public sealed class S3Tests
             (await Assert.ThrowsAnyAsync<IOException>(() => place.ReadAsync("file", 0, read, default))).Message);
     });
 
-    [OwnNetworkFact, Trait(Tier.Name, Tier.All)]
+    [OwnNetworkFact, Trait(Tier.Name, Tier.Thorough)]
     public Task Backups_continue_while_a_bucket_refuses_deletes_and_it_is_cleaned_later() =>
         OwnNetwork.RunAsync(static async () =>
     {
@@ -195,7 +195,7 @@ public sealed class S3Tests
         Task ProbeAsync() => log.RequireConditionalWritesAsync(inParts: true, default);
     });
 
-    [OwnNetworkFact, Trait(Tier.Name, Tier.All)]
+    [OwnNetworkFact, Trait(Tier.Name, Tier.Thorough)]
     public Task An_archived_backup_is_restorable_while_it_is_thawed() => OwnNetwork.RunAsync(static async () =>
     {
         await using StrictBucket bucket = await StrictBucket.StartAsync();

@@ -8,7 +8,7 @@ namespace Orleans.Raft.Orleans.Tests;
 [Trait(Tier.Name, Tier.All)]
 public sealed class ApplicationGrowthTests
 {
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task A_cluster_grows_from_one_silo_to_three_replicas_and_survives_losing_the_first_silo()
     {
         await using var silos = new ApplicationSilos();

@@ -41,7 +41,7 @@ public sealed class SeedProcessTests : IDisposable
         }
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task The_silo_program_clusters_through_seeds()
     {
         string[] arguments = ["--name", "a", "--nodes", "a", "--data", _directory, "--silo-port", $"{_web[0]}",
@@ -57,7 +57,7 @@ public sealed class SeedProcessTests : IDisposable
         Assert.Equal(0, (await silo.EndAsync()).ExitCode);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task The_silo_program_finds_its_nodes_and_serves_on_a_silo_without_data()
     {
         ProgramProcess founder = Start("--name", "first", "--data-directory", _directory, "--log-segment", "1");

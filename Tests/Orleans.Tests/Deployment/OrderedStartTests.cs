@@ -25,7 +25,7 @@ public sealed class OrderedStartTests : IAsyncLifetime
     /// <param name="seeds">
     /// With a single seed, the store rather than the seeds' group has to wait for the other silos.
     /// </param>
-    [Theory]
+    [Theory, Trait(Tier.Name, Tier.Thorough)]
     [InlineData(1)]
     [InlineData(3)]
     public async Task A_cluster_forms_and_restarts_in_order_and_a_single_restart_waits_for_missed_writes(int seeds)

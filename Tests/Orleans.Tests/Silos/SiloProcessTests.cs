@@ -17,7 +17,7 @@ public sealed class SiloProcessTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task A_killed_silo_keeps_its_data_and_refuses_to_start_with_other_nodes()
     {
         using (ProgramProcess silo = ProgramProcess.Start("Silo", Arguments("silo-1")))
@@ -98,7 +98,7 @@ public sealed class SiloProcessTests : IDisposable
     }
 
     /// <summary>Orleans distinguishes the runs of a silo by their start times, in whole seconds.</summary>
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task A_silo_starts_again_after_its_machines_clock_was_set_back()
     {
         using (ProgramProcess silo = ProgramProcess.Start("Silo", Arguments("silo-1")))
@@ -159,7 +159,7 @@ public sealed class SiloProcessTests : IDisposable
         Assert.StartsWith("put K V", output, StringComparison.Ordinal);
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task The_tool_gives_up_on_a_tunnel_with_another_port_and_on_another_cluster()
     {
         using ProgramProcess silo = ProgramProcess.Start("Silo", Arguments("silo-1"));
@@ -176,7 +176,7 @@ public sealed class SiloProcessTests : IDisposable
     }
 
     /// <summary>Other systems may have only one loopback address.</summary>
-    [LinuxFact]
+    [LinuxFact, Trait(Tier.Name, Tier.Thorough)]
     public async Task The_tool_works_through_a_tunnel_with_the_gateways_port()
     {
         using ProgramProcess silo = ProgramProcess.Start("Silo", Arguments("silo-1"));

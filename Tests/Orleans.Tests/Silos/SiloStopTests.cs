@@ -16,7 +16,7 @@ public sealed class SiloStopTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task A_second_signal_ends_a_silo_at_once_unless_it_comes_within_a_second()
     {
         using (ProgramProcess silo = Start())
@@ -36,7 +36,7 @@ public sealed class SiloStopTests : IDisposable
         await RequireKeptAsync();
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task A_silo_that_cannot_stop_is_ended_at_its_time_limit()
     {
         using (ProgramProcess silo = Start("--stop-within", "1"))

@@ -18,7 +18,7 @@ public sealed class PostgresClusterTests(PostgresFixture server) : IClassFixture
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    [PostgresFact]
+    [PostgresFact, Trait(Tier.Name, Tier.Thorough)]
     public async Task A_silo_says_which_command_prepares_the_database()
     {
         string database = await server.CreateDatabaseAsync();

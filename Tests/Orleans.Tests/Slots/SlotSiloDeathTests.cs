@@ -13,7 +13,7 @@ public sealed class SlotSiloDeathTests(PostgresFixture server, ITestOutputHelper
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    [PostgresFact]
+    [PostgresFact, Trait(Tier.Name, Tier.Thorough)]
     public async Task The_slot_of_a_killed_silo_continues_on_another_and_no_acknowledged_write_is_lost()
     {
         SlotLayout slots = await server.CreateSlotsAsync(Path.Combine(_directory, "slots.json"));

@@ -76,7 +76,7 @@ public sealed class RenamedKindTests : IAsyncLifetime
         Assert.Contains("'basket`1' in the provider 'Default', which has none", await RefusalAsync(_ => { }));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task A_class_that_is_renamed_with_the_class_of_its_state_needs_one_waiver_and_can_be_rolled_back()
     {
         Action<ISiloBuilder> old = Without(typeof(UserGrain)), next = Without(typeof(RemarkGrain));

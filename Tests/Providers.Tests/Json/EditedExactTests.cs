@@ -176,7 +176,7 @@ public sealed class EditedExactTests(SharedCluster cluster)
         byte[] valid = _silo.Json.Serialize<List<object>>(
             [Book(1), shared, shared, new HashSet<string>(StringComparer.OrdinalIgnoreCase)]).ToArray();
         int applied = 0;
-        for (int seed = 0; seed < 1000; seed++)
+        for (int seed = 0; seed < Testing.Effort.Scaled(1000); seed++)
         {
             (var random, byte[] edited) = (new Random(seed), [.. valid]);
             edited[random.Next(edited.Length)] = valid[random.Next(valid.Length)];

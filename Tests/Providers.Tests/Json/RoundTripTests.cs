@@ -40,7 +40,7 @@ public sealed class RoundTripTests(SharedCluster cluster)
         var list = new List<object?> { 1.5m, new Cell(1, 2), new byte[] { 1 }, Int128.One, null };
         byte[] valid = Encoding.UTF8.GetBytes(silo.Write(new Twins<object>(
             new Twins<object>(list, list), new Dictionary<Cell, Color[]> { [(Cell)list[1]!] = [Color.Red] })));
-        for (int seed = 0; seed < 5 * Seeds; seed++)
+        for (int seed = 0; seed < Testing.Effort.Scaled(5 * Seeds); seed++)
         {
             var random = new Random(seed);
             byte[] damaged = [.. valid];

@@ -53,7 +53,7 @@ public sealed class BackgroundCopyTests
         else Assert.Contains(problem, refusal?.Message);
     }
 
-    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task A_source_that_refuses_the_password_shows_as_a_problem_without_it()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -72,7 +72,7 @@ public sealed class BackgroundCopyTests
         }
     }
 
-    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task A_complete_copy_runs_again_after_a_start_and_after_the_silo_that_repeated_it_has_died()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();

@@ -11,7 +11,7 @@ using Orleans.Storage;
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>A state that was cleared, or has expired, never comes back from a kept row.</summary>
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class KeptRowTests : IAsyncLifetime
 {
     private const string Expires = "expires";

@@ -56,7 +56,7 @@ public sealed class MissingMoveTests
             && await SharedCluster.RunAsync(first, "moves finish old") == "OK");
     }
 
-    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task A_storage_whose_move_was_forgotten_refuses_until_it_may_begin_empty()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -84,7 +84,7 @@ public sealed class MissingMoveTests
         IIntegerNote Note(int key) => cluster.Grains.GetGrain<IIntegerNote>(key);
     }
 
-    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task A_storage_that_the_store_already_has_is_not_refused_after_another_provider_has_run()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -96,11 +96,11 @@ public sealed class MissingMoveTests
         Assert.Equal("here", await cluster.Grains.GetGrain<IIntegerNote>(1).Read());
     }
 
-    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task A_silo_does_not_start_with_reminders_that_have_not_moved() =>
         Assert.Contains("add 'reminder-table' to the setting", $"{await ReplaceRemindersAsync(_ => { })}");
 
-    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task A_silo_does_not_start_with_reminders_whose_move_has_not_finished()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -110,7 +110,7 @@ public sealed class MissingMoveTests
         Assert.Contains("The migration of the reminders into the store has not finished", $"{refusal}");
     }
 
-    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task A_silo_does_not_start_with_reminders_that_have_not_moved_while_it_moves_states()
     {
         Exception? refusal = await ReplaceRemindersAsync(
@@ -118,7 +118,7 @@ public sealed class MissingMoveTests
         Assert.Contains("add 'reminder-table' to the setting", $"{refusal}");
     }
 
-    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task A_silo_does_not_start_with_reminders_that_join_a_finished_move()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -133,7 +133,7 @@ public sealed class MissingMoveTests
     }
 
     /// <summary>The row stands for a silo that moved the reminders too, and was rolled back before the move began.</summary>
-    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task A_move_that_has_reminders_does_not_finish_while_a_silo_moves_only_states()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();
@@ -150,11 +150,11 @@ public sealed class MissingMoveTests
         await cluster.Move.FinishAsync();
     }
 
-    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task A_silo_starts_without_reminders_that_may_stay_behind() =>
         Assert.Null(await ReplaceRemindersAsync(MovingCluster.BeginEmpty("reminder-table")));
 
-    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.All)]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task A_silo_does_not_start_without_the_storage_of_subscriptions_that_have_not_moved()
     {
         await using OtherStorage other = await OtherStorage.StartRedisAsync();

@@ -39,7 +39,7 @@ public sealed class MoveTests
         await MoveInAndOutAsync(other, unclearKeys: 0);
     }
 
-    [ProgramFact("redis-server")]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task The_move_begins_only_when_all_silos_take_part_and_active_grains_write_on()
     {
         await using IOtherProviders other = await RedisProviders.StartAsync();
@@ -74,7 +74,7 @@ public sealed class MoveTests
             number => WriteAsync(Grains.GetGrain<IIntegerNote>(number), $"{Guid.NewGuid()}")));
     }
 
-    [ProgramFact("redis-server")]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task Values_are_unique_during_a_move_in_and_older_duplicates_are_reported()
     {
         await using IOtherProviders other = await RedisProviders.StartAsync();
@@ -92,7 +92,7 @@ public sealed class MoveTests
         await Wait.UntilAsync(async () => (await RunAsync("state indexes")).Contains("user/cold has the same value"));
     }
 
-    [ProgramFact("redis-server")]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task No_grain_begins_empty_when_the_move_is_taken_away_before_it_has_finished()
     {
         await using IOtherProviders other = await RedisProviders.StartAsync();
@@ -113,7 +113,7 @@ public sealed class MoveTests
         Assert.Equal(7, (await User("cold").Read())!.Age);
     }
 
-    [ProgramFact("redis-server")]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task Expiry_and_changes_by_hand_reach_the_other_provider_during_a_move_out()
     {
         await using IOtherProviders other = await RedisProviders.StartAsync();
@@ -132,7 +132,7 @@ public sealed class MoveTests
         Assert.Equal([null, 2, null], await Task.WhenAll(keys.Select(async key => (await User(key).Read())?.Age)));
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task A_move_out_stops_serving_once_a_silo_has_run_with_only_the_other_provider()
     {
         var other = new SharedStorage();
@@ -162,7 +162,7 @@ public sealed class MoveTests
             silo.GetRequiredKeyedService<IGrainStorage>("Default");
     }
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task A_move_out_waits_for_the_manifest_of_a_new_silo_before_it_serves()
     {
         var other = new SharedStorage();
@@ -189,7 +189,7 @@ public sealed class MoveTests
         }
     }
 
-    [ProgramFact("redis-server")]
+    [ProgramFact("redis-server"), Trait(Tier.Name, Tier.Thorough)]
     public async Task A_move_out_guards_reminders_even_after_a_move_in_that_some_silos_did_not_join()
     {
         await using IOtherProviders other = await RedisProviders.StartAsync();

@@ -11,7 +11,7 @@ using Orleans.Transactions.Abstractions;
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Transactional states, events and journals of another provider never begin empty unnoticed.</summary>
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class UnmovableProviderTests
 {
     private static readonly Dictionary<string, (Action<ISiloBuilder> Before, Action<ISiloBuilder> After)> s_swaps = new()

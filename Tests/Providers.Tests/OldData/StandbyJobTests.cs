@@ -15,7 +15,7 @@ public sealed class StandbyJobTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [Fact]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task A_durable_job_that_the_first_cluster_could_not_finish_runs_after_the_promotion()
     {
         Directory.CreateDirectory(Path.Combine(_folder, "backups"));

@@ -10,7 +10,7 @@ using Orleans.Streams.Core;
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>A feed and its subscriber come with one build, which is rolled back.</summary>
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class FeedRollbackTests : IAsyncLifetime
 {
     private readonly MovingCluster _silo = new();

@@ -6,7 +6,7 @@ using Orleans.Raft.Server;
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>One silo that gets a history and a feed with a later deployment.</summary>
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class LateRecorderTests : IAsyncLifetime
 {
     private readonly MovingCluster _silo = new();

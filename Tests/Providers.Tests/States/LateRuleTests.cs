@@ -10,7 +10,7 @@ using Orleans.TestingHost;
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>Rules that come after their states. No grain class shows these states.</summary>
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class LateRuleTests
 {
     private Action<ISiloBuilder> _rules = _ => { };

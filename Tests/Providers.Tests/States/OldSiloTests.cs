@@ -24,7 +24,7 @@ public sealed class OldSiloTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
-    [Fact, Trait(Tier.Name, Tier.All)]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task An_old_silo_gets_errors_instead_of_empty_states()
     {
         _evicts = false;
@@ -79,7 +79,7 @@ public sealed class OldSiloTests : IAsyncLifetime
         Assert.Contains("\"Age\":1", await RunAsync("state get user kept"));
     }
 
-    [Fact, Trait(Tier.Name, Tier.All)]
+    [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task An_imported_export_of_0_2_0_gets_new_keys_and_replaces_no_state()
     {
         await StartAsync();

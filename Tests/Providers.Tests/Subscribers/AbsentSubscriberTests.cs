@@ -6,7 +6,7 @@ using Orleans.Streams;
 namespace Orleans.Raft.Providers.Tests;
 
 /// <summary>An implicit subscriber comes with one build, which is rolled back.</summary>
-[Trait(Tier.Name, Tier.All)]
+[Trait(Tier.Name, Tier.Thorough)]
 public sealed class AbsentSubscriberTests : IAsyncLifetime
 {
     private const string Streams = SharedCluster.Streams;

@@ -18,4 +18,8 @@ public static class Effort
     /// <summary>All variants in a thorough run; otherwise the one that the seed and <paramref name="number"/> select.</summary>
     public static T[] OneOrAll<T>(T[] variants, int number = 0) =>
         IsThorough ? variants : [variants[(Seed + number) % variants.Length]];
+
+    /// <summary>All variants in a thorough run; otherwise the third of them that the seed selects.</summary>
+    public static T[] ThirdOrAll<T>(IEnumerable<T> variants) =>
+        [.. variants.Where((_, index) => IsThorough || index % 3 == Seed % 3)];
 }
