@@ -1,3 +1,4 @@
+using System.Reflection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Raft.Providers.Tests.Generated;
 
@@ -48,6 +49,29 @@ public sealed class CollectionBuildTests : IDisposable
             [Note, ("<int,", "<long,"), ("/* states */", """[PersistentState("n")] IPersistentState<int> n,""")]));
     }
 
+    [Theory, InlineData("backup"), InlineData("export")]
+    public async Task The_entries_continue_in_another_store(string command)
+    {
+        Assembly build = CompiledSilo.Compile("Log", Source);
+        string file = Path.Combine(Path.GetTempPath(), $"{Guid.NewGuid():N}.tsv");
+        await _silo.RunAsync(build, async host =>
+        {
+            await RunGrainAsync(host);
+            return await SharedCluster.RunAsync(host.Services, $"{command} '{file}'");
+        });
+        using var other = new CompiledSilo();
+
+        string said = await other.RunAsync(build, async host =>
+        {
+            if (command == "export")
+                Assert.DoesNotContain("ERR", await SharedCluster.RunAsync(host.Services, $"import '{file}'"));
+            return await RunGrainAsync(host);
+        }, settings: command == "backup" ? [$"OrleansRaft:RestoreFrom={file}"] : []);
+
+        File.Delete(file);
+        Assert.Equal("3 Line { Runs = 2, Step = Paid }", said);
+    }
+
     [Fact, Trait(Tier.Name, Tier.Thorough)]
     public async Task A_build_that_would_misread_or_lose_the_entries_is_refused()
     {
@@ -65,6 +89,8 @@ public sealed class CollectionBuildTests : IDisposable
         .Where(service => !service.IsKeyedService).Select(service => service.ImplementationInstance)
         .OfType<IHostEnvironment>().Last().EnvironmentName = Environments.Production;
 
+    private static Task<string> RunGrainAsync(IHost host) => CompiledSilo.GrainOf<IWeekGrain>(host, "log").Run();
+
     private async Task<string> RefusalAsync((string, string) edit) =>
         (await Assert.ThrowsAsync<OrleansConfigurationException>(() => RunAsync([edit], LeaveDevelopment))).Message;
 
@@ -72,7 +98,6 @@ public sealed class CollectionBuildTests : IDisposable
     {
         string source =
             edits.Aggregate(Source, (text, edit) => text.Replace(edit.Old, edit.New, StringComparison.Ordinal));
-        return _silo.RunAsync(
-            CompiledSilo.Compile("Log", source), host => CompiledSilo.GrainOf<IWeekGrain>(host, "log").Run(), configure);
+        return _silo.RunAsync(CompiledSilo.Compile("Log", source), RunGrainAsync, configure);
     }
 }
