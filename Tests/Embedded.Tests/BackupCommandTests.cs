@@ -115,7 +115,8 @@ public sealed class BackupCommandTests : ShellTests
     {
         await LinesAsync($"batch {string.Join(' ', Enumerable.Range(0, 150).Select(i => $"put k{i} 1"))}");
         await LinesAsync($"backup {Quoted("full")}");
-        using MemoryStream input = new(Encoding.UTF8.GetBytes($"restore {Quoted("full")} --prefix k --yes")), output = new();
+        using var input = new MemoryStream(Encoding.UTF8.GetBytes($"restore {Quoted("full")} --prefix k --yes"));
+        using var output = new MemoryStream();
 
         await new Shell.ShellSession(new StoreOfOneCommit(Host.Store), _cluster.Cluster, null, null, new())
             .RunAsync(input, output);

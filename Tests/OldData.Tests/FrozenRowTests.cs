@@ -68,7 +68,8 @@ public sealed class FrozenRowTests
 
         Assert.Equal(("Shop.Entity", "Shop.Cart"), (layout[TypeLayout.Bases], layout[TypeLayout.FullName]));
         Assert.Null(TypeLayout.WhyUnreadable(layout["Counts"], typeof(int?[]), StoredFormat.Json));
-        Assert.Contains("it was nullable", TypeLayout.WhyUnreadable(layout["Counts"], typeof(List<int>), StoredFormat.Json));
+        Assert.Contains("it was nullable",
+            TypeLayout.WhyUnreadable(layout["Counts"], typeof(List<int>), StoredFormat.Json));
     }
 
     [Fact]

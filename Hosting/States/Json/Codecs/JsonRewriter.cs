@@ -76,6 +76,7 @@ internal abstract class JsonRewriter(StateReader reader)
     {
     }
 
+    /// <summary>Gets a value that is read as a list, an array or a set.</summary>
     /// <param name="former">The type that the value names; null if it names none.</param>
     protected virtual void VisitList(StoredValue value, Type? former, Type present)
     {

@@ -346,4 +346,5 @@ internal sealed class StateReader(StateCodecs codecs, ReadOnlyMemory<byte> store
 /// <summary>What is known about a stored object or collection before its contents are read.</summary>
 /// <param name="Start">Its offset in the state.</param>
 /// <param name="Id">Its <c>$id</c>, or zero.</param>
+/// <param name="HadOtherType">Whether its <c>$type</c> names another type than it is read as.</param>
 internal readonly record struct ValueHead(int Start, int Id, ExactValue? Exact, bool HadOtherType = false);

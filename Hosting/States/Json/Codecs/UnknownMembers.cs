@@ -22,12 +22,13 @@ internal sealed class UnknownMembers(StateCodecs codecs)
     /// <summary>False until a read has met an unknown member. Reads and writes then look nothing up.</summary>
     public bool IsUsed => _isUsed;
 
-    /// <summary>A read leaves those out too, but a write cannot keep them.</summary>
+    /// <summary>Knows the states whose read has dropped duplicates, which no write can keep.</summary>
     public StoredDuplicates Duplicates { get; } = new();
 
     public bool AreIn(object? state) => _isUsed && state is not null && _origins.TryGetValue(state, out _);
 
-    /// <summary>Whether the read of a state, or for a holder, has left members or duplicates out.</summary>
+    /// <summary>Whether the last read has left members or duplicates out.</summary>
+    /// <param name="owner">A state or its holder.</param>
     public bool HasLeftOut(object? owner) => AreIn(owner) || Duplicates.SetOf(owner) is not null;
 
     public void Forget(object? holder)

@@ -150,7 +150,8 @@ internal sealed class StateCommand : ShellCommand
         "erase" => ["service", KeySpelling.Option, KeySpelling.StoredOption],
         "collections" => [.. OptionsOf("erase"), "limit"],
         "entries" => [.. OptionsOf("collections"), "reverse", "after"],
-        "restore" => [.. s_grainOptions, "if-version", "version", "from", "at", "key-file", StateEdits.WithoutCollections],
+        "restore" =>
+            [.. s_grainOptions, "if-version", "version", "from", "at", "key-file", StateEdits.WithoutCollections],
         "query" => ["service", "equals", "from", "before", "limit", "reverse", KeySpelling.Option],
         "count" => ["service", "equals", "from", "before"],
         "stop-feed" or "resend-feed" => ["service", "provider", "namespace"],
